@@ -1,6 +1,6 @@
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { dataFolder, newestStoreFolder } from "../../server/volume/data-folder.ts";
-import { finishReplacement, freshFolder } from "../../server/volume/replacement.ts";
+import { finishReplacement, newDataFolder } from "../../server/volume/replacement.ts";
 import { readVolume } from "../../server/volume/volume-files.ts";
 import { REVISION_BUMP } from "../types/restored-marker.ts";
 import { lastRevision } from "./last-revision.ts";
@@ -20,7 +20,7 @@ export async function prepareReplacement(options: RestoreFetchOptions, seenRevis
   await finishReplacement(world.disk, folder);
   const { owner } = await readVolume(world.disk, folder);
   if (owner.kind === "present" && owner.content.permit.clusterUid === clusterUid) return { kind: "Owned" };
-  const fresh = freshFolder(options.dataFolder);
+  const fresh = newDataFolder(options.dataFolder);
   for (const place of [options.dataFolder, fresh]) {
     const marker = await new RestoreVolume(world.disk, place).filledFor(clusterUid, key);
     if (marker) return { kind: "Restored", marker };

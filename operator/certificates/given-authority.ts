@@ -65,8 +65,8 @@ export async function copyOf(given: SecretData, nowMs: number): Promise<Readonly
   const isIntermediate = first !== undefined && !isIssuedBy(first, first);
   const pair = { certificate: first?.toString() ?? "", key: secretText(given, "tls.key") ?? "" };
   // Loaded only when needed: it takes 25 MB.
-  const { selfSignedTwin } = await import("../../server/host/x509/issue-certificate.ts");
-  const certificate = isIntermediate ? await selfSignedTwin(pair) : pair.certificate;
+  const { selfSignedCopy } = await import("../../server/host/x509/issue-certificate.ts");
+  const certificate = isIntermediate ? await selfSignedCopy(pair) : pair.certificate;
   return secretData({
     "ca.crt": certificate,
     "tls.crt": certificate,

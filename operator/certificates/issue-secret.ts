@@ -66,7 +66,7 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
   const request = {
     subject: subjectOf(wanted),
     hosts: hostNames([...wanted.hosts, ...formerHosts(wanted, options)]),
-    isAuthority,
+    isCA: isAuthority,
     notBefore: new Date(nowMs - CLOCK_SKEW_MS),
   };
   if (isAuthority) {

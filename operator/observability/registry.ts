@@ -1,7 +1,7 @@
 import { Counter, Gauge, Histogram, Registry as PrometheusRegistry } from "prom-client";
 import { observeEventLoopDelay } from "../../server/observability/event-loop-delay.ts";
 import { collectProcessMetrics } from "../../server/observability/process-metrics.ts";
-import { registerReading, samplesOf } from "../../server/observability/reading.ts";
+import { registerCallbackMetric, toSamples } from "../../server/observability/reading.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -69,8 +69,8 @@ export class Registry {
   addProcessMetrics(): void {
     collectProcessMetrics(this.#registry);
     observeEventLoopDelay({
-      gaugeOf: (name, help, read) =>
-        registerReading(this.#registry, { name, help, type: "gauge", read: () => samplesOf(read()) }),
+      gaugeFunc: (name, help, read) =>
+        registerCallbackMetric(this.#registry, { name, help, type: "gauge", read: () => toSamples(read()) }),
     });
   }
 

@@ -1,4 +1,4 @@
-import { NOBODY, type Caller } from "../auth/caller.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
 import type { TokenSigner } from "../ports/token-signer.ts";
@@ -39,18 +39,18 @@ export class Access {
 
   /** Who calls, by its token or else by its certificate; NOBODY if it does not say. Fault: invalid-auth-token. */
   caller(call: CallContext): Caller | Promise<Caller> {
-    if (!this.isEnabled) return NOBODY;
+    if (!this.isEnabled) return ANONYMOUS_CALLER;
     for (const key of TOKEN_KEYS) {
       const token = call.metadata(key);
-      if (token !== undefined) return this.#callerWith(firstOf(token).replace(/^Bearer /, ""));
+      if (token !== undefined) return this.#callerByToken(firstHeaderValue(token).replace(/^Bearer /, ""));
     }
-    return this.#callerByCertificate(call) ?? NOBODY;
+    return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
   }
 
   /** Lets everybody pass who says who it is. Faults: invalid-auth-token, user-empty. */
   async requireCaller(call: CallContext): Promise<Caller> {
     const caller = await this.caller(call);
-    if (caller === NOBODY && this.isEnabled) throw new DomainError("user-empty");
+    if (caller === ANONYMOUS_CALLER && this.isEnabled) throw new DomainError("user-empty");
     return caller;
   }
 
@@ -65,23 +65,23 @@ export class Access {
    * Reads for somebody who may: `check` throws if not, `read` is done at once afterwards. If users or roles have changed
    * before it is done, the permission is too old. Faults besides: invalid-auth-token, auth-old-revision.
    */
-  async readFor<T>(call: CallContext, check: (caller: Caller) => void, read: () => T | Promise<T>): Promise<T> {
+  async authorizedRead<T>(call: CallContext, check: (caller: Caller) => void, read: () => T | Promise<T>): Promise<T> {
     const caller = await this.caller(call);
     check(caller);
-    const answer = await read();
+    const result = await read();
     const { auth } = this.#options.node.machine;
     if (caller.revision !== 0 && caller.revision !== auth.revision) throw new DomainError("auth-old-revision");
-    return answer;
+    return result;
   }
 
-  async #callerWith(token: string): Promise<Caller> {
-    const caller = await this.#tokenHolder(token);
+  async #callerByToken(token: string): Promise<Caller> {
+    const caller = await this.#resolveToken(token);
     if (caller) return caller;
     this.#options.node.logger.warn("invalid auth token");
     throw new DomainError("invalid-auth-token");
   }
 
-  async #tokenHolder(token: string): Promise<Caller | undefined> {
+  async #resolveToken(token: string): Promise<Caller | undefined> {
     const { node, tokens } = this.#options;
     switch (tokens.kind) {
       case "none":
@@ -107,7 +107,7 @@ export class Access {
  * A header that was sent twice arrives as one, its values joined by commas, which no token has. The Python client etcd3 sends
  * its token twice; etcd looks at the first.
  */
-function firstOf(values: string): string {
+function firstHeaderValue(values: string): string {
   const comma = values.indexOf(",");
   return comma < 0 ? values : values.slice(0, comma);
 }

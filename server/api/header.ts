@@ -1,7 +1,7 @@
 import type { ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { WireAnswer } from "../mvcc/wire-answer.ts";
+import { WireResponse } from "../mvcc/wire-answer.ts";
 import type { Node } from "../node/node.ts";
-import type { Asker } from "../replica/proposals.ts";
+import type { RequestContext } from "../replica/proposals.ts";
 
 /** A header as most answers have it: who answers, in which term, at which revision of the store. */
 export function headerOf(node: Node, revision = node.machine.mvcc.currentRevision): ResponseHeader {
@@ -15,15 +15,15 @@ export function headerOf(node: Node, revision = node.machine.mvcc.currentRevisio
 }
 
 /** Completes an answer: its header, and its form on the wire, with pauses if it is a large one. */
-export function completed<T extends { header?: ResponseHeader | undefined }>(
+export function finalizeResponse<T extends { header?: ResponseHeader | undefined }>(
   node: Node,
   response: T,
-  asker?: Asker,
+  context?: RequestContext,
 ): T | Promise<T> {
-  const answer = completeHeader(node, response);
-  if (!(answer instanceof WireAnswer)) return answer;
-  const encoding = node.read(answer.encode(), asker);
-  return encoding instanceof Promise ? encoding.then(() => answer) : answer;
+  const withHeader = completeHeader(node, response);
+  if (!(withHeader instanceof WireResponse)) return withHeader;
+  const encoding = node.read(withHeader.encode(), context);
+  return encoding instanceof Promise ? encoding.then(() => withHeader) : withHeader;
 }
 
 /** Completes the header of an answer that the state machine made: it knows only the revision. */

@@ -23,7 +23,7 @@ export class LeaderBoundCall extends WrappedStream {
 
   constructor(node: LeaderSource, call: StreamCall<unknown, unknown>) {
     super(call);
-    this.requests = this.#untilLost(call.requests);
+    this.requests = this.#readUntilLeaderLost(call.requests);
     // Whoever awaits it hears of it; that nobody does any more is no bug.
     this.#lost.promise.catch(() => undefined);
     const { tickMs, electionTicks } = node.config;
@@ -31,7 +31,7 @@ export class LeaderBoundCall extends WrappedStream {
     this.#timer = node.clock.every(electionMs, () => {
       const sinceMs = node.leadership.leaderlessSinceMs;
       if (sinceMs === undefined) return;
-      if (node.clock.monotonicMs() - sinceMs >= LEADERLESS_ELECTIONS * electionMs) this.#lose();
+      if (node.clock.monotonicMs() - sinceMs >= LEADERLESS_ELECTIONS * electionMs) this.#onLeaderLost();
     });
   }
 
@@ -68,7 +68,7 @@ export class LeaderBoundCall extends WrappedStream {
     return this.#isLost ? Promise.resolve() : super.drained();
   }
 
-  #lose(): void {
+  #onLeaderLost(): void {
     if (this.#isLost) return;
     this.#isLost = true;
     this.#timer.cancel();
@@ -78,7 +78,7 @@ export class LeaderBoundCall extends WrappedStream {
   }
 
   /** One promise for each request: racing them against one that lives as long as the stream would keep them all. */
-  async *#untilLost(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
+  async *#readUntilLeaderLost(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
     const iterator = requests[Symbol.asyncIterator]();
     while (!this.#isLost) {
       const next = await new Promise<IteratorResult<unknown>>((resolve, reject) => {

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import type { LeaseId } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
-import { recordsSize, WireAnswer, writeRecords } from "../mvcc/wire-answer.ts";
+import { recordsSize, WireResponse, writeRecords } from "../mvcc/wire-answer.ts";
 import {
   LeaseStatusSchema,
   type LeaseLeasesResponse,
@@ -18,7 +18,7 @@ const TAG = { leases: 0x12, leaseId: 0x08, id: 0x10, ttl: 0x18, grantedTtl: 0x20
 export const SLICE_LEASES = 5000;
 
 /** The answer that names all leases, of which there may be hundreds of thousands. */
-export class LeasesAnswer extends WireAnswer implements LeaseLeasesResponse {
+export class LeaseListWireResponse extends WireResponse implements LeaseLeasesResponse {
   readonly $typeName = "etcdserverpb.LeaseLeasesResponse";
   readonly header: ResponseHeader;
   readonly #headerBytes: Uint8Array;
@@ -37,9 +37,9 @@ export class LeasesAnswer extends WireAnswer implements LeaseLeasesResponse {
 
   *measure(): Slices<number> {
     let size = lengthDelimitedSize(this.#headerBytes.length);
-    for (const [at, id] of this.#ids.entries()) {
+    for (const [index, id] of this.#ids.entries()) {
       size += lengthDelimitedSize(numberFieldSize(id));
-      if (at % SLICE_LEASES === SLICE_LEASES - 1) yield;
+      if (index % SLICE_LEASES === SLICE_LEASES - 1) yield;
     }
     return size;
   }
@@ -47,17 +47,17 @@ export class LeasesAnswer extends WireAnswer implements LeaseLeasesResponse {
   *writeTo(writer: WireWriter): Slices<void> {
     writer.byte(HEADER);
     writer.bytes(this.#headerBytes);
-    for (const [at, id] of this.#ids.entries()) {
+    for (const [index, id] of this.#ids.entries()) {
       writer.byte(TAG.leases);
       writer.varint(numberFieldSize(id));
       writer.numberField(TAG.leaseId, id);
-      if (at % SLICE_LEASES === SLICE_LEASES - 1) yield;
+      if (index % SLICE_LEASES === SLICE_LEASES - 1) yield;
     }
   }
 }
 
 /** What is known of a lease, with all of its keys. */
-export class LeaseKeysAnswer extends WireAnswer implements LeaseTimeToLiveResponse {
+export class LeaseKeysWireResponse extends WireResponse implements LeaseTimeToLiveResponse {
   readonly $typeName = "etcdserverpb.LeaseTimeToLiveResponse";
   readonly header: ResponseHeader;
   readonly ID: bigint;

@@ -17,8 +17,8 @@ import {
 } from "../proto/gen/rpc_pb.js";
 import type { Implementation, StreamCall } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
-import { LeaseKeysAnswer, LeasesAnswer, SLICE_LEASES } from "./lease-answers.ts";
-import { completed, headerOf } from "./header.ts";
+import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./lease-answers.ts";
+import { finalizeResponse, headerOf } from "./header.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";
 
@@ -43,38 +43,38 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
       refuseOnLearner(node);
       const caller = await access.requireCaller(call);
       const { revision } = node.machine.auth;
-      if (request.keys) await node.read(checkWhole(node, checkLeaseReadable, caller, request.ID), call);
-      const unknown = { header: headerOf(node), ID: request.ID, TTL: -1n };
+      if (request.keys) await node.read(checkLeasePermission(node, checkLeaseReadable, caller, request.ID), call);
+      const notFoundResponse = { header: headerOf(node), ID: request.ID, TTL: -1n };
       try {
         const { ttl, grantedTtl, keys } = await node.leases.timeToLive(request.ID, request.keys, call);
         const { auth } = node.machine;
         if (request.keys && auth.isEnabled && auth.revision !== revision) throw new DomainError("auth-old-revision");
         const numbers = { ID: request.ID, TTL: BigInt(ttl), grantedTTL: BigInt(grantedTtl) };
-        return await completed(node, new LeaseKeysAnswer(headerOf(node), numbers, keys), call);
+        return await finalizeResponse(node, new LeaseKeysWireResponse(headerOf(node), numbers, keys), call);
       } catch (error) {
-        if (isUnknownLease(error)) return create(LeaseTimeToLiveResponseSchema, unknown);
+        if (isUnknownLease(error)) return create(LeaseTimeToLiveResponseSchema, notFoundResponse);
         throw error;
       }
     },
     async leaseLeases(_request, call) {
       refuseOnLearner(node);
       const caller = await access.requireCaller(call);
-      return node.read(leasesFor(node, caller), call);
+      return node.read(listLeases(node, caller), call);
     },
   };
 }
 
 /** All leases; refuses who may not read the keys of each. */
-function* leasesFor(node: Node, caller: Caller): Fetching<LeasesAnswer> {
+function* listLeases(node: Node, caller: Caller): Fetching<LeaseListWireResponse> {
   const ids: LeaseId[] = [];
   for (const { id } of yield* node.machine.lessor.list()) {
-    yield* checkWhole(node, checkLeaseReadable, caller, id);
+    yield* checkLeasePermission(node, checkLeaseReadable, caller, id);
     ids.push(id);
     if (ids.length % SLICE_LEASES === 0) yield;
   }
-  const answer = new LeasesAnswer(headerOf(node), ids);
-  yield* answer.encode();
-  return answer;
+  const response = new LeaseListWireResponse(headerOf(node), ids);
+  yield* response.encode();
+  return response;
 }
 
 /** Answers in the order of the requests; an unknown lease has TTL 0. */
@@ -89,7 +89,7 @@ async function keepAlive(
     // Of before the renewal: a lease that is gone at a revision was not renewed after it.
     const header = headerOf(node);
     if (access.isEnabled)
-      await node.read(checkWhole(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
+      await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
     try {
       ttl = await node.leases.renew(ID, call);
     } catch (error) {
@@ -101,7 +101,12 @@ async function keepAlive(
 }
 
 /** Checks a caller's right to a lease's keys, but not to those of a large write that is half done. */
-function* checkWhole(node: Node, check: typeof checkLeaseReadable, caller: Caller, id: LeaseId): Slices<void> {
+function* checkLeasePermission(
+  node: Node,
+  check: typeof checkLeaseReadable,
+  caller: Caller,
+  id: LeaseId,
+): Slices<void> {
   while (node.machine.lessor.isChanging) yield;
   check(node.machine, caller, id);
 }

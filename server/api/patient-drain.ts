@@ -9,7 +9,7 @@ const MAX_STALL_SECONDS = 30;
  * Waits until the client takes more. One that takes nothing for `MAX_STALL_SECONDS` is ended; they are counted one by one,
  * so that a time in which this process did not run is not held against it. Fault: deadline-exceeded.
  */
-export async function patientDrain(call: Pick<StreamCall<never, never>, "drained">, clock: Clock): Promise<void> {
+export async function drainWithTimeout(call: Pick<StreamCall<never, never>, "drained">, clock: Clock): Promise<void> {
   const stalled = Promise.withResolvers<never>();
   let seconds = 0;
   const timer = clock.every(1000, () => {

@@ -24,14 +24,14 @@ export function requireLeader(node: LeaderSource, methods: readonly BoundMethod[
       ...method,
       handle: async (call: StreamCall<unknown, unknown>) => {
         checkLeader(node, call);
-        if (needsLeader(call)) await whileLed(node, call, handle);
+        if (needsLeader(call)) await runWhileLeaderExists(node, call, handle);
         else await handle(call);
       },
     };
   });
 }
 
-async function whileLed(
+async function runWhileLeaderExists(
   node: LeaderSource,
   call: StreamCall<unknown, unknown>,
   handle: StreamHandler<unknown, unknown>,

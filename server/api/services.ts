@@ -17,7 +17,7 @@ import {
 } from "../proto/gen/rpc_pb.js";
 import { Election } from "../proto/gen/v3election_pb.js";
 import { Lock } from "../proto/gen/v3lock_pb.js";
-import { answerEncoder } from "../mvcc/wire-answer.ts";
+import { wireResponseEncoder } from "../mvcc/wire-answer.ts";
 import { decodeTxn, decodeTxnInSlices } from "../proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../proto/put-codec.ts";
 import { decodeRange } from "../proto/range-codec.ts";
@@ -37,8 +37,8 @@ import { maintenanceService } from "./admin/maintenance-service.ts";
 import { membershipService } from "./admin/membership-service.ts";
 import { encodeSnapshotResponse } from "./admin/snapshot-encoding.ts";
 import { requireLeader } from "./require-leader.ts";
-import { Serving } from "./admin/serving.ts";
-import { sharingWatchEncoder, watchEncoder } from "./watch/watch-encoding.ts";
+import { ServingState } from "./admin/serving.ts";
+import { sharedWatchEncoder, watchEncoder } from "./watch/watch-encoding.ts";
 import { watchService } from "./watch/watch-service.ts";
 
 export interface ServiceLimits {
@@ -62,19 +62,19 @@ export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceA
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });
   const ids = new IdGenerator(node.selfId, node.clock.unixMs());
-  const serving = new Serving();
+  const serving = new ServingState();
   const kv = kvService(node, access, { maxTxnOps: limits.maxTxnOps });
   const lease = leaseService(node, access, () => ids.next());
   return requireLeader(node, [
     ...bindService(KV, kv, {
       "/etcdserverpb.KV/Put": { decode: decodePut, encode: (response) => encodePutResponse(response as PutResponse) },
-      "/etcdserverpb.KV/Range": { decode: decodeRange, encode: answerEncoder(RangeResponseSchema) },
-      "/etcdserverpb.KV/RangeStream": { encode: answerEncoder(RangeStreamResponseSchema) },
-      "/etcdserverpb.KV/DeleteRange": { encode: answerEncoder(DeleteRangeResponseSchema) },
+      "/etcdserverpb.KV/Range": { decode: decodeRange, encode: wireResponseEncoder(RangeResponseSchema) },
+      "/etcdserverpb.KV/RangeStream": { encode: wireResponseEncoder(RangeStreamResponseSchema) },
+      "/etcdserverpb.KV/DeleteRange": { encode: wireResponseEncoder(DeleteRangeResponseSchema) },
       "/etcdserverpb.KV/Txn": {
         decode: decodeTxn,
         decodeInSlices: decodeTxnInSlices,
-        encode: answerEncoder(TxnResponseSchema),
+        encode: wireResponseEncoder(TxnResponseSchema),
       },
     }),
     ...bindService(
@@ -83,11 +83,11 @@ export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceA
         fragmentBytes: limits.watchFragmentBytes,
         progressIntervalMs: limits.watchProgressIntervalMs,
       }),
-      { "/etcdserverpb.Watch/Watch": { encode: watchEncoder, encodeSharing: sharingWatchEncoder } },
+      { "/etcdserverpb.Watch/Watch": { encode: watchEncoder, encodeShared: sharedWatchEncoder } },
     ),
     ...bindService(Lease, lease, {
-      "/etcdserverpb.Lease/LeaseLeases": { encode: answerEncoder(LeaseLeasesResponseSchema) },
-      "/etcdserverpb.Lease/LeaseTimeToLive": { encode: answerEncoder(LeaseTimeToLiveResponseSchema) },
+      "/etcdserverpb.Lease/LeaseLeases": { encode: wireResponseEncoder(LeaseLeasesResponseSchema) },
+      "/etcdserverpb.Lease/LeaseTimeToLive": { encode: wireResponseEncoder(LeaseTimeToLiveResponseSchema) },
     }),
     ...bindService(Cluster, clusterService(node, access)),
     ...bindService(Maintenance, maintenanceService(node, access, limits.stopsOnDefragment ? serving : undefined), {

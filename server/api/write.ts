@@ -3,13 +3,13 @@ import type { ResponseMessage } from "../apply/outcome.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
-import type { Asker } from "../replica/proposals.ts";
+import type { RequestContext } from "../replica/proposals.ts";
 import type { Command } from "../replica/command.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
 import type { CallContext } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
-import { completed } from "./header.ts";
+import { finalizeResponse } from "./header.ts";
 
 /**
  * Replicates a client's command through the Raft log and returns its response. Permissions are checked when the command
@@ -29,41 +29,41 @@ export function write<T extends ResponseMessage>(
 export async function writeAs<T extends ResponseMessage>(
   node: Node,
   caller: Caller | undefined,
-  asker: Asker,
+  context: RequestContext,
   command: Command,
 ): Promise<T> {
-  const checking = node.checkQuota(requestOf(command));
+  const checking = node.checkQuota(toRaftRequest(command));
   if (checking) await checking;
-  const { fault, response } = await node.propose(command, caller, asker);
+  const { fault, response } = await node.propose(command, caller, context);
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");
-  const owed = new Owed(asker);
-  const made = node.resolve(response, owed);
-  return completed(node, (made instanceof Promise ? await made : made) as T, owed);
+  const appliedContext = new AppliedWriteContext(context);
+  const resolved = node.resolve(response, appliedContext);
+  return finalizeResponse(node, (resolved instanceof Promise ? await resolved : resolved) as T, appliedContext);
 }
 
 /** The request context of a write that has been applied. Its response is owed, so it never waits for memory. */
-class Owed implements Asker {
+class AppliedWriteContext implements RequestContext {
   readonly isDone = true;
-  readonly #asker: Asker;
+  readonly #context: RequestContext;
 
-  constructor(asker: Asker) {
-    this.#asker = asker;
+  constructor(context: RequestContext) {
+    this.#context = context;
   }
 
   get isCancelled(): boolean {
-    return this.#asker.isCancelled;
+    return this.#context.isCancelled;
   }
 
-  get consumer(): Asker["consumer"] {
-    return this.#asker.consumer;
+  get consumer(): RequestContext["consumer"] {
+    return this.#context.consumer;
   }
 }
 
 /**
  * Converts a command to the state machine's request type. Puts and txns, the common case, skip the generic `create`.
  */
-function requestOf(command: Command): InternalRaftRequest {
+function toRaftRequest(command: Command): InternalRaftRequest {
   const { put, txn } = command;
   if (isMessage(put, PutRequestSchema)) return { $typeName: "etcdserverpb.InternalRaftRequest", ID: 0n, put };
   if (isMessage(txn, TxnRequestSchema)) return { $typeName: "etcdserverpb.InternalRaftRequest", ID: 0n, txn };

@@ -18,7 +18,7 @@ export class Alarms {
   /** A row of bucket `alarm`. */
   load(key: Uint8Array): void {
     const alarm = fromBinary(AlarmMemberSchema, key);
-    this.#raised.set(nameOf(alarm), alarm);
+    this.#raised.set(alarmKey(alarm), alarm);
   }
 
   /** All alarms of a type; NONE means of any. */
@@ -32,20 +32,20 @@ export class Alarms {
   }
 
   isRaisedBy(memberId: NodeId, type: AlarmType): boolean {
-    return this.#raised.has(nameOf(alarmOf(memberId, type)));
+    return this.#raised.has(alarmKey(alarmOf(memberId, type)));
   }
 
   /** Whether it was not raised before. */
   raise(alarm: AlarmMember): boolean {
-    const isNew = !this.#raised.has(nameOf(alarm));
+    const isNew = !this.#raised.has(alarmKey(alarm));
     if (isNew) this.#buffer.put("alarm", toBinary(AlarmMemberSchema, alarm), EMPTY);
-    this.#raised.set(nameOf(alarm), alarm);
+    this.#raised.set(alarmKey(alarm), alarm);
     return isNew;
   }
 
   /** Whether it was raised. */
   clear(alarm: AlarmMember): boolean {
-    const wasRaised = this.#raised.delete(nameOf(alarm));
+    const wasRaised = this.#raised.delete(alarmKey(alarm));
     if (wasRaised) this.#buffer.delete("alarm", toBinary(AlarmMemberSchema, alarm));
     return wasRaised;
   }
@@ -56,6 +56,6 @@ export function alarmOf(memberID: NodeId, alarm: AlarmType): AlarmMember {
   return { $typeName: "etcdserverpb.AlarmMember", memberID, alarm };
 }
 
-function nameOf({ memberID, alarm }: AlarmMember): string {
+function alarmKey({ memberID, alarm }: AlarmMember): string {
   return `${memberID}/${alarm}`;
 }

@@ -38,7 +38,7 @@ export interface ApplyContext {
 export type Applying = Applied | Fetching<Applied>;
 
 /** Whether nothing is left to work out. */
-export function isWorkedOut(applying: Applying): applying is Applied {
+export function isEvaluated(applying: Applying): applying is Applied {
   return "changes" in applying;
 }
 
@@ -49,4 +49,4 @@ export type Apply = (operation: Operation, context: ApplyContext) => Applying;
 export type Guard = (next: Apply) => Apply;
 
 /** Nothing to answer and nothing happened. */
-export const NOTHING: Applied = { response: undefined, changes: [], facts: [], fault: undefined };
+export const EMPTY_RESULT: Applied = { response: undefined, changes: [], facts: [], fault: undefined };

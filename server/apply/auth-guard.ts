@@ -53,9 +53,9 @@ function check(sources: PermissionSources, operation: Operation, caller: Caller)
 
 /** Root may ask anything; everybody may log in, and see themselves and their own roles. */
 function checkCommand({ auth: { rights } }: PermissionSources, { name, request }: AuthCommand, caller: Caller): void {
-  const isFree =
+  const isAllowedWithoutRoot =
     name === "authenticate" ||
     (name === "authUserGet" && request.name === caller.username) ||
     (name === "authRoleGet" && rights.hasRole(caller.username, request.role));
-  if (!isFree) rights.checkAdmin(caller);
+  if (!isAllowedWithoutRoot) rights.checkAdmin(caller);
 }

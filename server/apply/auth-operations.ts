@@ -2,7 +2,7 @@ import { unreachable } from "../base/assert.ts";
 import type { Index, Revision } from "../base/ids.ts";
 import type { AuthStore } from "../auth/auth-store.ts";
 import { simpleToken } from "../auth/simple-tokens.ts";
-import { ready } from "../mvcc/deferred.ts";
+import { resolvedDeferred } from "../mvcc/deferred.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { AuthStatusResponse, AuthenticateResponse } from "../proto/gen/rpc_pb.js";
 import type { InternalAuthenticateRequest } from "../proto/gen/raft_internal_pb.js";
@@ -22,18 +22,18 @@ export function applyAuth(auth: AuthStore, command: AuthCommand, position: AuthP
   switch (command.name) {
     case "authenticate": {
       const { response, facts } = authenticate(auth, command.request, position);
-      return answer({ ...response, header }, facts);
+      return resultWithResponse({ ...response, header }, facts);
     }
     case "authEnable": {
       const facts: readonly Fact[] = auth.enable() ? [{ kind: "auth-enabled" }] : [];
-      return answer({ $typeName: "etcdserverpb.AuthEnableResponse", header }, facts);
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthEnableResponse", header }, facts);
     }
     case "authDisable": {
       const facts: readonly Fact[] = auth.disable() ? [{ kind: "auth-disabled" }] : [];
-      return answer({ $typeName: "etcdserverpb.AuthDisableResponse", header }, facts);
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthDisableResponse", header }, facts);
     }
     case "authStatus":
-      return answer({ ...status(auth), header });
+      return resultWithResponse({ ...status(auth), header });
     case "authUserAdd":
     case "authUserDelete":
     case "authUserChangePassword":
@@ -52,8 +52,8 @@ export function applyAuth(auth: AuthStore, command: AuthCommand, position: AuthP
   }
 }
 
-function answer(response: ResponseMessage, facts: readonly Fact[] = []): Applied {
-  return { response: ready(response), changes: [], facts, fault: undefined };
+function resultWithResponse(response: ResponseMessage, facts: readonly Fact[] = []): Applied {
+  return { response: resolvedDeferred(response), changes: [], facts, fault: undefined };
 }
 
 type Header = ReturnType<typeof revisionHeader>;
@@ -64,29 +64,31 @@ function applyToUser(auth: AuthStore, command: UserCommand, header: Header): App
   switch (command.name) {
     case "authUserAdd":
       auth.addUser(command.request);
-      return answer({ $typeName: "etcdserverpb.AuthUserAddResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserAddResponse", header });
     case "authUserDelete": {
       const { name: username } = command.request;
       auth.deleteUser(username);
-      return answer({ $typeName: "etcdserverpb.AuthUserDeleteResponse", header }, [{ kind: "logins-ended", username }]);
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserDeleteResponse", header }, [
+        { kind: "tokens-invalidated", username },
+      ]);
     }
     case "authUserChangePassword": {
       auth.changePassword(command.request);
-      const ended = { kind: "logins-ended", username: command.request.name } as const;
-      return answer({ $typeName: "etcdserverpb.AuthUserChangePasswordResponse", header }, [ended]);
+      const invalidation = { kind: "tokens-invalidated", username: command.request.name } as const;
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserChangePasswordResponse", header }, [invalidation]);
     }
     case "authUserGrantRole":
       auth.grantRole(command.request.user, command.request.role);
-      return answer({ $typeName: "etcdserverpb.AuthUserGrantRoleResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserGrantRoleResponse", header });
     case "authUserRevokeRole":
       auth.revokeRole(command.request.name, command.request.role);
-      return answer({ $typeName: "etcdserverpb.AuthUserRevokeRoleResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserRevokeRoleResponse", header });
     case "authUserGet": {
       const roles = [...auth.user(command.request.name).roles];
-      return answer({ $typeName: "etcdserverpb.AuthUserGetResponse", header, roles });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserGetResponse", header, roles });
     }
     case "authUserList":
-      return answer({ $typeName: "etcdserverpb.AuthUserListResponse", header, users: auth.userNames });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthUserListResponse", header, users: auth.userNames });
     default:
       return unreachable(command);
   }
@@ -96,22 +98,22 @@ function applyToRole(auth: AuthStore, command: RoleCommand, header: Header): App
   switch (command.name) {
     case "authRoleAdd":
       auth.addRole(command.request.name);
-      return answer({ $typeName: "etcdserverpb.AuthRoleAddResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthRoleAddResponse", header });
     case "authRoleDelete":
       auth.deleteRole(command.request.role);
-      return answer({ $typeName: "etcdserverpb.AuthRoleDeleteResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthRoleDeleteResponse", header });
     case "authRoleGrantPermission":
       auth.grantPermission(command.request);
-      return answer({ $typeName: "etcdserverpb.AuthRoleGrantPermissionResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthRoleGrantPermissionResponse", header });
     case "authRoleRevokePermission":
       auth.revokePermission(command.request);
-      return answer({ $typeName: "etcdserverpb.AuthRoleRevokePermissionResponse", header });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthRoleRevokePermissionResponse", header });
     case "authRoleGet": {
       const perm = [...auth.permissionsOf(command.request.role)];
-      return answer({ $typeName: "etcdserverpb.AuthRoleGetResponse", header, perm });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthRoleGetResponse", header, perm });
     }
     case "authRoleList":
-      return answer({ $typeName: "etcdserverpb.AuthRoleListResponse", header, roles: auth.roleNames });
+      return resultWithResponse({ $typeName: "etcdserverpb.AuthRoleListResponse", header, roles: auth.roleNames });
     default:
       return unreachable(command);
   }

@@ -1,5 +1,5 @@
 import type { Pace } from "../base/pace.ts";
-import { memoryAllowance, recordsOf, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
+import { newCacheAllowance, fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
 import type { KeyHistory } from "../mvcc/key-history.ts";
 import { keyRange, type KeyRange } from "../mvcc/key-range.ts";
 import type { KeyVersion } from "../mvcc/key-version.ts";
@@ -19,33 +19,33 @@ export interface CompareSource {
 const SLICE_KEYS = 500;
 
 /** Whether all compares hold; none at all do. */
-export function* holds(source: CompareSource, compares: readonly Compare[]): Fetching<boolean> {
-  for (const compare of compares) if (!(yield* holdsForAll(source, compare))) return false;
+export function* allComparesHold(source: CompareSource, compares: readonly Compare[]): Fetching<boolean> {
+  for (const compare of compares) if (!(yield* holdsForAllKeys(source, compare))) return false;
   return true;
 }
 
 /** Whether it holds for all keys that it names; where there are none, whether it holds for a missing one. */
-function* holdsForAll({ view, records, pace }: CompareSource, compare: Compare): Fetching<boolean> {
+function* holdsForAllKeys({ view, records, pace }: CompareSource, compare: Compare): Fetching<boolean> {
   const revision = view.currentRevision;
   const range = keyRange(compare.key, compare.rangeEnd);
-  const allowance = memoryAllowance();
+  const allowance = newCacheAllowance();
   let isMissing = true;
-  let rest: KeyRange | undefined = range;
-  while (rest) {
+  let remaining: KeyRange | undefined = range;
+  while (remaining) {
     const found: KeyVersion[] = [];
-    let looked = 0;
+    let visitedCount = 0;
     const visit = (history: KeyHistory): void => {
-      looked++;
+      visitedCount++;
       const version = history.at(revision);
       if (version && !version.isTombstone) found.push(version);
     };
-    rest = range.isSingle ? visitOne(view, range, visit) : view.index.scan(rest, SLICE_KEYS, visit);
+    remaining = range.isSingle ? visitOne(view, range, visit) : view.index.scan(remaining, SLICE_KEYS, visit);
     if (found.length > 0) isMissing = false;
     if (needsRecords(compare)) {
-      for (const record of yield* recordsOf(records, found, allowance))
-        if (!compareHolds(compare, recorded(record))) return false;
-    } else if (!found.every((version) => compareHolds(compare, indexed(version)))) return false;
-    if (pace.isDue(looked)) yield;
+      for (const record of yield* fetchRecords(records, found, allowance))
+        if (!compareHolds(compare, comparedKeyFromRecord(record))) return false;
+    } else if (!found.every((version) => compareHolds(compare, comparedKeyFromIndex(version)))) return false;
+    if (pace.isDue(visitedCount)) yield;
   }
   return !isMissing || compareHolds(compare, undefined);
 }
@@ -61,7 +61,7 @@ export function needsRecords({ target }: Compare): boolean {
 }
 
 /** Compares that need the record look at one field of it, and may look at those of all keys. */
-function recorded(record: Uint8Array): ComparedKey {
+function comparedKeyFromRecord(record: Uint8Array): ComparedKey {
   return {
     version: 0,
     createRevision: 0,
@@ -71,7 +71,7 @@ function recorded(record: Uint8Array): ComparedKey {
   };
 }
 
-function indexed({ version, createRevision, main }: KeyVersion): ComparedKey {
+function comparedKeyFromIndex({ version, createRevision, main }: KeyVersion): ComparedKey {
   return { version, createRevision, modRevision: main, lease: () => 0n, value: () => EMPTY };
 }
 

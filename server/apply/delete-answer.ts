@@ -1,6 +1,6 @@
 import type { Slices } from "../base/slices.ts";
 import { decodeRecord } from "../mvcc/record-codec.ts";
-import { recordsSize, WireAnswer, writeRecords } from "../mvcc/wire-answer.ts";
+import { recordsSize, WireResponse, writeRecords } from "../mvcc/wire-answer.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import type { DeleteRangeResponse, ResponseHeader } from "../proto/gen/rpc_pb.js";
 import { encodeHeader } from "../proto/header-codec.ts";
@@ -9,7 +9,7 @@ import { lengthDelimitedSize, varintSize, type WireWriter } from "../proto/wire.
 const TAG = { header: 0x0a, deleted: 0x10, prevKvs: 0x1a } as const;
 
 /** The answer to a deletion whose caller wants to have what was deleted. */
-export class DeleteAnswer extends WireAnswer implements DeleteRangeResponse {
+export class DeleteWireResponse extends WireResponse implements DeleteRangeResponse {
   readonly $typeName = "etcdserverpb.DeleteRangeResponse";
   header: ResponseHeader;
   readonly deleted: bigint;

@@ -65,9 +65,9 @@ function* branchSize(index: TreeIndex, ops: readonly RequestOp[], pace: Pace): S
 
 function* rangeSize(index: TreeIndex, range: KeyRange, pace: Pace): Slices<Size> {
   const size: Size = { keys: 0, bytes: 0 };
-  for (let rest: KeyRange | undefined = range; rest;) {
+  for (let remaining: KeyRange | undefined = range; remaining;) {
     let units = 0;
-    rest = index.scan(rest, SLICE_KEYS, ({ isAlive, keyLength }) => {
+    remaining = index.scan(remaining, SLICE_KEYS, ({ isAlive, keyLength }) => {
       units += keyUnits(keyLength);
       if (!isAlive) return;
       size.keys++;

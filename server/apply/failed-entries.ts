@@ -22,7 +22,7 @@ export class FailedEntries {
 
   load(row: Uint8Array): void {
     const count = Math.floor(row.length / INDEX_BYTES);
-    this.#indexes = Array.from({ length: count }, (_, at) => readUint64(row.subarray(at * INDEX_BYTES)));
+    this.#indexes = Array.from({ length: count }, (_, position) => readUint64(row.subarray(position * INDEX_BYTES)));
   }
 
   loadDivergence(row: Uint8Array): void {
@@ -34,7 +34,7 @@ export class FailedEntries {
     return this.#divergedAt;
   }
 
-  diverged(index: Index): void {
+  recordDivergence(index: Index): void {
     this.#divergedAt = index;
     this.#buffer.put(PRIVATE, PRIVATE_ROWS.divergedAt, uint64Bytes(index));
   }
@@ -47,7 +47,8 @@ export class FailedEntries {
   add(index: Index): void {
     this.#indexes = [...this.#indexes, index].slice(-MAX_ENTRIES);
     const row = new Uint8Array(this.#indexes.length * INDEX_BYTES);
-    for (const [at, one] of this.#indexes.entries()) row.set(uint64Bytes(one), at * INDEX_BYTES);
+    for (const [position, failedIndex] of this.#indexes.entries())
+      row.set(uint64Bytes(failedIndex), position * INDEX_BYTES);
     this.#buffer.put(PRIVATE, PRIVATE_ROWS.failedEntries, row);
   }
 }

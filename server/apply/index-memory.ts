@@ -14,7 +14,7 @@ const DELETION_SHARE = 1 / 2;
 /** Rows that wait for a flush may use this part of the free memory. */
 const BUFFER_SHARE = 1 / 4;
 
-interface IndexMemoryParts {
+interface IndexMemoryComponents {
   readonly mvcc: Mvcc;
   readonly lessor: Lessor;
   readonly buffer: WriteBuffer;
@@ -25,21 +25,21 @@ interface IndexMemoryParts {
  * Every figure costs O(1). They differ between members, so none of them may decide what an entry changes.
  */
 export class IndexMemory {
-  readonly #parts: IndexMemoryParts;
+  readonly #components: IndexMemoryComponents;
   readonly #dataBytes: number;
   /** The member raises NOSPACE when `bytes` reaches this. */
   readonly limitBytes: number;
   #hasCausedAlarm = false;
 
-  constructor(parts: IndexMemoryParts, dataBytes: number) {
-    this.#parts = parts;
+  constructor(components: IndexMemoryComponents, dataBytes: number) {
+    this.#components = components;
     this.#dataBytes = dataBytes;
     this.limitBytes = dataBytes * INDEX_SHARE;
   }
 
   /** The memory of the index and the leases, including what must stay free to delete them. */
   get bytes(): number {
-    const { mvcc, lessor } = this.#parts;
+    const { mvcc, lessor } = this.#components;
     const indexBytes = Math.max(mvcc.index.bytes, mvcc.keyCount * MIN_LIVE_KEY_BYTES);
     const { bytes, reservedKeys, meanKeyLength } = lessor.memory;
     return indexBytes + bytes + deletionBytes(reservedKeys, meanKeyLength);
@@ -56,14 +56,14 @@ export class IndexMemory {
 
   /** How much the deletions of one request may use until they are flushed. */
   get freeBytes(): number {
-    const { mvcc, lessor } = this.#parts;
+    const { mvcc, lessor } = this.#components;
     const unusedBytes = this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes;
     return Math.max(MIN_DELETION_BYTES, unusedBytes * DELETION_SHARE);
   }
 
   /** Whether applying must wait for a flush, so that large deletions do not add up. */
   get needsFlush(): boolean {
-    const bytes = deletionBytes(this.#parts.buffer.activeRows, 0);
+    const bytes = deletionBytes(this.#components.buffer.activeRows, 0);
     return bytes > MIN_DELETION_BYTES && bytes > this.freeBytes * BUFFER_SHARE;
   }
 
@@ -75,8 +75,8 @@ export class IndexMemory {
   setCausedAlarm(hasCaused: boolean): void {
     if (hasCaused === this.#hasCausedAlarm) return;
     this.#hasCausedAlarm = hasCaused;
-    if (hasCaused) this.#parts.buffer.put(PRIVATE, PRIVATE_ROWS.memoryAlarm, Uint8Array.of(1));
-    else this.#parts.buffer.delete(PRIVATE, PRIVATE_ROWS.memoryAlarm);
+    if (hasCaused) this.#components.buffer.put(PRIVATE, PRIVATE_ROWS.memoryAlarm, Uint8Array.of(1));
+    else this.#components.buffer.delete(PRIVATE, PRIVATE_ROWS.memoryAlarm);
   }
 
   loadCausedAlarm(): void {
@@ -85,14 +85,14 @@ export class IndexMemory {
 
   /** Whether the part of a store that has been loaded fits. `pendingBytes` is for keys that are not attached yet. */
   fitsLoaded(pendingBytes: number): boolean {
-    const { mvcc, lessor } = this.#parts;
+    const { mvcc, lessor } = this.#components;
     return mvcc.index.bytes + (lessor.memory.bytes + pendingBytes) * LOADED_LEASE_WEIGHT <= this.#dataBytes;
   }
 
   /** Throws unless `fitsLoaded`, so that the member explains itself before the kernel kills it. */
   checkLoaded(pendingBytes: number): void {
     if (this.fitsLoaded(pendingBytes)) return;
-    const { mvcc, lessor } = this.#parts;
+    const { mvcc, lessor } = this.#components;
     throw new ExplainedError(
       `the key index does not fit in memory: the first ${mvcc.keyCount} keys and ${lessor.leaseCount} leases fill the ` +
         `${Math.round(this.#dataBytes / 2 ** 20)} MiB that this member has for data; ` +

@@ -52,15 +52,15 @@ function checkLeaseKeys(
   { auth, lessor }: PermissionSources,
   caller: Caller,
   lease: LeaseId,
-  way: "read" | "write",
+  accessType: "read" | "write",
 ): void {
   const { rights } = auth;
   if (rights.isAdmin(caller)) return;
   // All that a verdict depends on besides the key.
-  const judge = `${way} ${String(auth.revision)} ${String(caller.revision)} ${caller.username}`;
-  lessor.checkKeys(lease, judge, (name) => {
+  const cacheKey = `${accessType} ${String(auth.revision)} ${String(caller.revision)} ${caller.username}`;
+  lessor.checkKeys(lease, cacheKey, (name) => {
     const keys = { key: bytesOf(name), rangeEnd: SINGLE_KEY };
-    if (way === "read") rights.checkRead(caller, keys);
+    if (accessType === "read") rights.checkRead(caller, keys);
     else rights.checkWrite(caller, keys);
   });
 }

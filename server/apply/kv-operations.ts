@@ -10,9 +10,9 @@ import type {
   PutResponse,
   ResponseHeader,
 } from "../proto/gen/rpc_pb.js";
-import { ready, type Deferred } from "../mvcc/deferred.ts";
+import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
-import { recordsOf, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
+import { fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
 import { keyRange } from "../mvcc/key-range.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 import type { RangeView } from "../mvcc/range-plan.ts";
@@ -20,7 +20,7 @@ import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
 import type { Lessor } from "../lease/lessor.ts";
-import { DeleteAnswer } from "./delete-answer.ts";
+import { DeleteWireResponse } from "./delete-answer.ts";
 
 /** What operations on keys need besides the transaction. */
 export interface KvContext {
@@ -30,18 +30,18 @@ export interface KvContext {
 
 /** Refuses a put within a txn that cannot be done, before anything is written. */
 export function checkPut(view: RangeView, context: KvContext, request: PutRequest): void {
-  if (view.compatibility.txnPutMisses === "key") checkPrevious(view, request);
+  if (view.compatibility.txnPutReportsMissing === "key") checkKeyExists(view, request);
   checkSinglePut(view, context, request);
 }
 
 /** The same for a put of its own: etcd looks for the lease first then, so that is what is told if both are missing. */
 export function checkSinglePut(view: RangeView, context: KvContext, request: PutRequest): void {
   checkLease(context, request);
-  checkPrevious(view, request);
+  checkKeyExists(view, request);
 }
 
-function checkPrevious(view: RangeView, { ignoreValue, ignoreLease, key }: PutRequest): void {
-  if ((ignoreValue || ignoreLease) && !present(view, key)) throw new DomainError("key-not-found");
+function checkKeyExists(view: RangeView, { ignoreValue, ignoreLease, key }: PutRequest): void {
+  if ((ignoreValue || ignoreLease) && !liveVersion(view, key)) throw new DomainError("key-not-found");
 }
 
 function checkLease({ lessor }: KvContext, { lease }: PutRequest): void {
@@ -50,9 +50,9 @@ function checkLease({ lessor }: KvContext, { lease }: PutRequest): void {
 
 /** The value that a put writes: its own, or the one that the key has. */
 export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutRequest): Fetching<Uint8Array> {
-  const previous = request.ignoreValue ? present(txn, request.key) : undefined;
+  const previous = request.ignoreValue ? liveVersion(txn, request.key) : undefined;
   if (!previous) return request.value;
-  const record = txn.record(previous) ?? (yield* recordsOf(records, [previous]))[0];
+  const record = txn.record(previous) ?? (yield* fetchRecords(records, [previous]))[0];
   return recordValue(must(record, "an existing key has a record"));
 }
 
@@ -63,13 +63,13 @@ export function put(
   { key, lease, prevKv, ignoreLease }: PutRequest,
   value: Uint8Array,
 ): Deferred<PutResponse> {
-  const previous = prevKv ? present(txn, key) : undefined;
+  const previous = prevKv ? liveVersion(txn, key) : undefined;
   txn.put(key, value, ignoreLease ? lessor.leaseOf(byteString(key)) : lease);
   const header = revisionHeader(txn.currentRevision);
-  if (!previous) return ready(putResponse(header));
+  if (!previous) return resolvedDeferred(putResponse(header));
   return {
     *make() {
-      const [record] = yield* recordsOf(records, [previous]);
+      const [record] = yield* fetchRecords(records, [previous]);
       return { ...putResponse(header), prevKv: decodeRecord(must(record)) };
     },
   };
@@ -86,19 +86,19 @@ export function* deleteRange(
   const deleted = yield* txn.deleteRange(keyRange(request.key, request.rangeEnd), pace, request.prevKv);
   const header = revisionHeader(txn.currentRevision);
   if (deleted.length === 0) {
-    return ready(deletionResponse(header, BigInt(txn.changes.length - changesBefore)));
+    return resolvedDeferred(deletionResponse(header, BigInt(txn.changes.length - changesBefore)));
   }
   return {
     *make() {
       const bytes = recordBytes(deleted);
       if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
-      return new DeleteAnswer(header, yield* recordsOf(records, deleted));
+      return new DeleteWireResponse(header, yield* fetchRecords(records, deleted));
     },
   };
 }
 
 /** The present version of a key that has a value. */
-export function present({ index }: RangeView, key: Uint8Array): KeyVersion | undefined {
+export function liveVersion({ index }: RangeView, key: Uint8Array): KeyVersion | undefined {
   const history = index.get(byteString(key));
   return history?.isAlive ? history.newest() : undefined;
 }

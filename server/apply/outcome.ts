@@ -83,7 +83,7 @@ export type Fact =
   /** Its simple token is valid from now on. */
   | { readonly kind: "logged-in"; readonly username: string; readonly token: string }
   /** Tokens that the user got before are not valid any more. */
-  | { readonly kind: "logins-ended"; readonly username: string }
+  | { readonly kind: "tokens-invalidated"; readonly username: string }
   /** A write went through, but this member's database is beyond its quota: raise NOSPACE. */
   | { readonly kind: "quota-exceeded"; readonly costBytes: number; readonly isCurrent: boolean }
   | MembershipFact;

@@ -1,34 +1,34 @@
 import type { Revision } from "../base/ids.ts";
-import { ready, type Deferred } from "../mvcc/deferred.ts";
+import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { ResponseOp } from "../proto/gen/rpc_pb.js";
 import { deletionResponse, putResponse } from "./kv-operations.ts";
 
-type Answer = Deferred<ResponseOp>;
+type DeferredResponseOp = Deferred<ResponseOp>;
 
 /**
  * Answers within one transaction that hold no keys. They differ in little, so those that are alike are one object, which is
  * encoded once: a transaction may have tens of thousands.
  */
-export class PlainAnswers {
+export class TxnResponseCache {
   /** The one that the answers are for; it moves with the first change. */
   #revision: Revision = -1;
-  #put: Answer | undefined;
-  #deletion: Answer | undefined;
-  #nothingDeleted: Answer | undefined;
+  #put: DeferredResponseOp | undefined;
+  #deletion: DeferredResponseOp | undefined;
+  #nothingDeleted: DeferredResponseOp | undefined;
 
-  put(revision: Revision): Answer {
-    this.#moveTo(revision);
-    return (this.#put ??= putAnswer(revision));
+  put(revision: Revision): DeferredResponseOp {
+    this.#setRevision(revision);
+    return (this.#put ??= putResponseOp(revision));
   }
 
-  deletion(revision: Revision, isDeleted: boolean): Answer {
-    this.#moveTo(revision);
-    if (isDeleted) return (this.#deletion ??= deletionAnswer(revision, 1n));
-    return (this.#nothingDeleted ??= deletionAnswer(revision, 0n));
+  deletion(revision: Revision, isDeleted: boolean): DeferredResponseOp {
+    this.#setRevision(revision);
+    if (isDeleted) return (this.#deletion ??= deletionResponseOp(revision, 1n));
+    return (this.#nothingDeleted ??= deletionResponseOp(revision, 0n));
   }
 
-  #moveTo(revision: Revision): void {
+  #setRevision(revision: Revision): void {
     if (revision === this.#revision) return;
     this.#revision = revision;
     this.#put = undefined;
@@ -42,11 +42,11 @@ export function responseOp(response: ResponseOp["response"]): ResponseOp {
   return { $typeName: "etcdserverpb.ResponseOp", response };
 }
 
-function putAnswer(revision: Revision): Answer {
-  return ready(responseOp({ case: "responsePut", value: putResponse(revisionHeader(revision)) }));
+function putResponseOp(revision: Revision): DeferredResponseOp {
+  return resolvedDeferred(responseOp({ case: "responsePut", value: putResponse(revisionHeader(revision)) }));
 }
 
-function deletionAnswer(revision: Revision, deleted: bigint): Answer {
+function deletionResponseOp(revision: Revision, deleted: bigint): DeferredResponseOp {
   const value = deletionResponse(revisionHeader(revision), deleted);
-  return ready(responseOp({ case: "responseDeleteRange", value }));
+  return resolvedDeferred(responseOp({ case: "responseDeleteRange", value }));
 }

@@ -1,6 +1,6 @@
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
-import { isWorkedOut, type Applied, type Applying, type Guard } from "./applier.ts";
+import { isEvaluated, type Applied, type Applying, type Guard } from "./applier.ts";
 import type { Fact } from "./outcome.ts";
 import { quotaCost, type Quota } from "./quota.ts";
 
@@ -14,11 +14,11 @@ export function quotaGuard(quota: Quota, mvcc: Mvcc): Guard {
     if (quota.fits(costBytes)) return next(operation, context);
     // An entry for which a client of this member is waiting was proposed just now, so the member has caught up.
     const isCurrent = context.isWaiting && mvcc.compactionJobs.length === 0;
-    return exceeding(next(operation, context), { kind: "quota-exceeded", costBytes, isCurrent });
+    return withQuotaExceeded(next(operation, context), { kind: "quota-exceeded", costBytes, isCurrent });
   };
 }
 
-function* exceeding(applying: Applying, fact: Fact & { readonly kind: "quota-exceeded" }): Fetching<Applied> {
-  const applied = isWorkedOut(applying) ? applying : yield* applying;
+function* withQuotaExceeded(applying: Applying, fact: Fact & { readonly kind: "quota-exceeded" }): Fetching<Applied> {
+  const applied = isEvaluated(applying) ? applying : yield* applying;
   return { ...applied, ...(fact.isCurrent && { fault: "no-space" }), facts: [...applied.facts, fact] };
 }

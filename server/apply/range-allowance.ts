@@ -11,21 +11,21 @@ const MAX_BYTES = 1024 * 1024 * 1024;
  * there is one to be made is not the same on all members.
  */
 export class RangeAllowance {
-  #leftBytes = MAX_BYTES;
+  #remainingBytes = MAX_BYTES;
 
   get isUsedUp(): boolean {
-    return this.#leftBytes < 0;
+    return this.#remainingBytes < 0;
   }
 
-  spend({ needs }: RangePlan): void {
-    this.#leftBytes -= recordBytes(needs);
+  spend({ neededVersions }: RangePlan): void {
+    this.#remainingBytes -= recordBytes(neededVersions);
   }
 
   /** To be asked before an answer is made of ranges. Fault: response-too-large. */
   check(): void {
     if (!this.isUsedUp) return;
     const detail =
-      `(${String(MAX_BYTES - this.#leftBytes)} vs. ${String(MAX_BYTES)}): the ranges of this transaction read at least that many bytes; ` +
+      `(${String(MAX_BYTES - this.#remainingBytes)} vs. ${String(MAX_BYTES)}): the ranges of this transaction read at least that many bytes; ` +
       "give them a limit, or read them outside of the transaction";
     throw new DomainError("response-too-large", { detail });
   }

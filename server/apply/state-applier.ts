@@ -18,11 +18,11 @@ import type {
   RangeRequest,
   TxnRequest,
 } from "../proto/gen/rpc_pb.js";
-import { made, ready } from "../mvcc/deferred.ts";
+import { resolveDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
-import { answerRange } from "../mvcc/range-answer.ts";
+import { buildRangeResponse } from "../mvcc/range-answer.ts";
 import { planRange } from "../mvcc/range-plan.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
@@ -31,13 +31,13 @@ import type { AuthStore } from "../auth/auth-store.ts";
 import type { Membership } from "../cluster/membership.ts";
 import { alarmOf } from "./alarms.ts";
 import type { Alarms } from "./alarms.ts";
-import { NOTHING } from "./applier.ts";
+import { EMPTY_RESULT } from "./applier.ts";
 import type { Applied, Apply, ApplyContext, Applying } from "./applier.ts";
 import { applyAuth } from "./auth-operations.ts";
 import { checkSinglePut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 import type { Operation } from "./operation.ts";
 import type { Fact, ResponseMessage } from "./outcome.ts";
-import { PlainAnswers } from "./plain-answers.ts";
+import { TxnResponseCache } from "./plain-answers.ts";
 import { RangeAllowance } from "./range-allowance.ts";
 import { checkTxn, choosePath, executeTxn } from "./txn.ts";
 
@@ -57,7 +57,7 @@ export function stateApplier(state: State): Apply {
       case "put":
         return applyPut(state, operation.request);
       case "range":
-        return context.isWaiting ? applyRange(state.mvcc, operation.request) : NOTHING;
+        return context.isWaiting ? applyRange(state.mvcc, operation.request) : EMPTY_RESULT;
       case "delete-range":
         return applyDeleteRange(state, operation.request);
       case "txn":
@@ -65,7 +65,7 @@ export function stateApplier(state: State): Apply {
       case "lease-revoke":
         return revoke(state, operation.request);
       case "none":
-        return NOTHING;
+        return EMPTY_RESULT;
       case "compaction":
       case "lease-grant":
       case "lease-checkpoint":
@@ -74,7 +74,7 @@ export function stateApplier(state: State): Apply {
       case "member-attributes":
       case "downgrade-info":
       case "auth":
-        return applyAtOnce(state, operation, context);
+        return applySynchronously(state, operation, context);
     }
   };
 }
@@ -82,7 +82,7 @@ export function stateApplier(state: State): Apply {
 type SlicedKind = "put" | "range" | "delete-range" | "txn" | "lease-revoke" | "none";
 
 /** Operations that touch no keys: they check and encode, and then change what they have to. */
-function applyAtOnce(
+function applySynchronously(
   state: State,
   operation: Exclude<Operation, { readonly kind: SlicedKind }>,
   context: ApplyContext,
@@ -98,16 +98,16 @@ function applyAtOnce(
     case "alarm":
       return applyAlarm(state, operation.request);
     case "cluster-version":
-      return happened(membership.setClusterVersion(operation.request.ver));
+      return resultWithoutResponse(membership.setClusterVersion(operation.request.ver));
     case "member-attributes": {
       const { memberID, memberAttributes } = operation.request;
-      return happened(
+      return resultWithoutResponse(
         membership.setAttributes(memberID, memberAttributes?.name ?? "", memberAttributes?.clientUrls ?? []),
       );
     }
     case "downgrade-info": {
       const { enabled, ver } = operation.request;
-      return happened(membership.setDowngrade({ isEnabled: enabled, targetVersion: enabled ? ver : "" }));
+      return resultWithoutResponse(membership.setDowngrade({ isEnabled: enabled, targetVersion: enabled ? ver : "" }));
     }
     case "auth":
       return applyAuth(state.auth, operation.command, { revision: mvcc.currentRevision, index: context.index });
@@ -117,34 +117,34 @@ function applyAtOnce(
 }
 
 /** A transaction whose changes have been worked out. */
-function written(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>): Applied {
+function writeResult(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>): Applied {
   return { response, changes: txn.changes, facts: [], fault: undefined, write: () => mvcc.commit(txn) };
 }
 
 function applyPut({ mvcc, lessor }: State, request: PutRequest): Applying {
   const context = { lessor, records: mvcc };
   checkSinglePut(mvcc, context, request);
-  if (request.ignoreValue) return putAgain(mvcc, context, request);
+  if (request.ignoreValue) return putExistingValue(mvcc, context, request);
   const txn = mvcc.beginWrite();
-  return written(mvcc, txn, put(txn, context, request, request.value));
+  return writeResult(mvcc, txn, put(txn, context, request, request.value));
 }
 
 /** A put of the value that the key has, which may have to be fetched. */
-function* putAgain(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<Applied> {
+function* putExistingValue(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<Applied> {
   const txn = mvcc.beginWrite();
   const value = yield* valueOfPut(txn, context, request);
-  return written(mvcc, txn, put(txn, context, request, value));
+  return writeResult(mvcc, txn, put(txn, context, request, value));
 }
 
 function* applyRange(mvcc: Mvcc, request: RangeRequest): Fetching<Applied> {
   const plan = yield* planRange(mvcc, request);
-  return answered({ make: () => answerRange(mvcc, plan) });
+  return resultWithResponse({ make: () => buildRangeResponse(mvcc, plan) });
 }
 
 function* applyDeleteRange({ mvcc, lessor }: State, request: DeleteRangeRequest): Slices<Applied> {
   const txn = mvcc.beginWrite();
   const response = yield* deleteRange(txn, { lessor, records: mvcc }, request, new Pace());
-  return written(mvcc, txn, response);
+  return writeResult(mvcc, txn, response);
 }
 
 function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: ApplyContext): Fetching<Applied> {
@@ -153,7 +153,7 @@ function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: 
     lessor,
     records: mvcc,
     pace,
-    answers: new PlainAnswers(),
+    responseCache: new TxnResponseCache(),
     allowance: new RangeAllowance(),
     skipsRanges: !isWaiting,
   };
@@ -162,11 +162,11 @@ function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: 
   const txn = mvcc.beginWrite();
   const response = yield* executeTxn(txn, context, request, path);
   const header = revisionHeader(txn.currentRevision);
-  return written(mvcc, txn, {
+  return writeResult(mvcc, txn, {
     *make() {
-      const answer = yield* made(response);
-      answer.header = header;
-      return answer;
+      const txnResponse = yield* resolveDeferred(response);
+      txnResponse.header = header;
+      return txnResponse;
     },
   });
 }
@@ -176,21 +176,23 @@ function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slice
   if (!lessor.lookup(id)) throw new DomainError("lease-not-found");
   const txn = mvcc.beginWrite();
   const pace = new Pace();
-  for (const key of yield* sortInSlices(lessor.namesOf(id), compareByteStrings, ({ length }) => keyUnits(length))) {
+  for (const key of yield* sortInSlices(lessor.attachedKeys(id), compareByteStrings, ({ length }) =>
+    keyUnits(length),
+  )) {
     yield* txn.deleteRange({ from: key, to: `${key}\0`, isSingle: true }, pace);
     if (pace.isDue(keyUnits(key.length))) yield;
   }
   const header = revisionHeader(txn.currentRevision);
   return {
-    response: ready({ $typeName: "etcdserverpb.LeaseRevokeResponse", header }),
+    response: resolvedDeferred({ $typeName: "etcdserverpb.LeaseRevokeResponse", header }),
     changes: txn.changes,
     facts: [{ kind: "lease-revoked", id }],
     fault: undefined,
-    write: () => revoked({ mvcc, lessor }, txn, id),
+    write: () => commitRevocation({ mvcc, lessor }, txn, id),
   };
 }
 
-function* revoked({ mvcc, lessor }: Pick<State, "mvcc" | "lessor">, txn: WriteTxn, id: LeaseId): Slices<void> {
+function* commitRevocation({ mvcc, lessor }: Pick<State, "mvcc" | "lessor">, txn: WriteTxn, id: LeaseId): Slices<void> {
   const slices = mvcc.commit(txn);
   if (slices) yield* slices;
   lessor.revoke(id);
@@ -205,7 +207,7 @@ function compact(mvcc: Mvcc, { revision, physical }: CompactionRequest): Applied
     isPhysical: physical,
   };
   const header = revisionHeader(mvcc.currentRevision);
-  return answered(ready({ $typeName: "etcdserverpb.CompactionResponse", header }), [fact]);
+  return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.CompactionResponse", header }), [fact]);
 }
 
 function grant({ mvcc, lessor }: State, { ID, TTL }: LeaseGrantRequest, { nowMs }: ApplyContext): Applied {
@@ -217,7 +219,7 @@ function grant({ mvcc, lessor }: State, { ID, TTL }: LeaseGrantRequest, { nowMs 
     TTL: BigInt(ttlSeconds),
     error: "",
   } as const;
-  return answered(ready(response), [{ kind: "lease-granted", id, ttlSeconds }]);
+  return resultWithResponse(resolvedDeferred(response), [{ kind: "lease-granted", id, ttlSeconds }]);
 }
 
 function checkpoint({ mvcc, lessor }: State, request: LeaseCheckpointRequest, { nowMs }: ApplyContext): Applied {
@@ -225,34 +227,34 @@ function checkpoint({ mvcc, lessor }: State, request: LeaseCheckpointRequest, { 
     id: ID,
     remainingTtlSeconds: Number(remainingTTL),
   }));
-  if (!lessor.noteCheckpoints(checkpoints, nowMs)) return { ...NOTHING, fault: "lease-not-found" };
+  if (!lessor.applyCheckpoints(checkpoints, nowMs)) return { ...EMPTY_RESULT, fault: "lease-not-found" };
   const header = revisionHeader(mvcc.currentRevision);
-  return answered(ready({ $typeName: "etcdserverpb.LeaseCheckpointResponse", header }));
+  return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.LeaseCheckpointResponse", header }));
 }
 
 function applyAlarm({ alarms }: State, request: AlarmRequest): Applied {
   const alarm = alarmOf(request.memberID, request.alarm);
   switch (request.action) {
     case AlarmAction.GET:
-      return listed(alarms.list(request.alarm));
+      return alarmResult(alarms.list(request.alarm));
     case AlarmAction.ACTIVATE:
-      if (request.alarm === AlarmType.NONE) return listed([]);
-      return listed([alarm], alarms.raise(alarm) ? [{ kind: "alarm-raised", alarm }] : []);
+      if (request.alarm === AlarmType.NONE) return alarmResult([]);
+      return alarmResult([alarm], alarms.raise(alarm) ? [{ kind: "alarm-raised", alarm }] : []);
     case AlarmAction.DEACTIVATE:
-      return alarms.clear(alarm) ? listed([alarm], [{ kind: "alarm-cleared", alarm }]) : listed([]);
+      return alarms.clear(alarm) ? alarmResult([alarm], [{ kind: "alarm-cleared", alarm }]) : alarmResult([]);
     default:
-      return listed([]);
+      return alarmResult([]);
   }
 }
 
-function listed(alarms: readonly AlarmMember[], facts: readonly Fact[] = []): Applied {
-  return answered(ready({ $typeName: "etcdserverpb.AlarmResponse", alarms: [...alarms] }), facts);
+function alarmResult(alarms: readonly AlarmMember[], facts: readonly Fact[] = []): Applied {
+  return resultWithResponse(resolvedDeferred({ $typeName: "etcdserverpb.AlarmResponse", alarms: [...alarms] }), facts);
 }
 
-function answered(response: Deferred<ResponseMessage>, facts: readonly Fact[] = []): Applied {
+function resultWithResponse(response: Deferred<ResponseMessage>, facts: readonly Fact[] = []): Applied {
   return { response, changes: [], facts, fault: undefined };
 }
 
-function happened(facts: readonly Fact[]): Applied {
-  return { ...NOTHING, facts };
+function resultWithoutResponse(facts: readonly Fact[]): Applied {
+  return { ...EMPTY_RESULT, facts };
 }

@@ -1,5 +1,5 @@
 import type { Index, Revision, Term } from "../base/ids.ts";
-import { atOnce, type Slices } from "../base/slices.ts";
+import { runToCompletion, type Slices } from "../base/slices.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 import { KEY_PREFIX, META, PRIVATE_ROWS, splitBucketKey } from "../backend/buckets.ts";
 import type { AnyBucket } from "../backend/buckets.ts";
@@ -69,7 +69,7 @@ export class StateLoader {
 
   /** A page of the saved index, before the records that come after it. */
   indexPage(page: Uint8Array): void {
-    this.#keys.indexPage(page);
+    this.#keys.loadIndexPage(page);
   }
 
   /**
@@ -81,7 +81,7 @@ export class StateLoader {
     const pendingBytes = this.#keys.leases.size * ATTACHED_KEY_BYTES;
     if (indexMemory.fitsLoaded(pendingBytes)) return;
     this.#keys.compact(compactedRevision);
-    if (this.#earlyPackings++ < MAX_EARLY_PACKINGS) atOnce(this.#keys.pack());
+    if (this.#earlyPackings++ < MAX_EARLY_PACKINGS) runToCompletion(this.#keys.pack());
     indexMemory.checkLoaded(pendingBytes);
   }
 
@@ -100,13 +100,13 @@ export class StateLoader {
       case "alarm":
         return alarms.load(key);
       case "meta":
-        this.#meta.set(text(key), value);
+        this.#meta.set(decodeText(key), value);
         return;
       case "private":
-        if (text(key) === text(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
-        else if (text(key) === text(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
-        else if (text(key) === text(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
-        else if (text(key) === text(PRIVATE_ROWS.memoryAlarm)) this.#targets.indexMemory.loadCausedAlarm();
+        if (decodeText(key) === decodeText(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
+        else if (decodeText(key) === decodeText(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
+        else if (decodeText(key) === decodeText(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
+        else if (decodeText(key) === decodeText(PRIVATE_ROWS.memoryAlarm)) this.#targets.indexMemory.loadCausedAlarm();
         return;
       case "auth":
       case "authRoles":
@@ -136,7 +136,7 @@ export class StateLoader {
     }
     const confState = this.#row(META.confState);
     const version = this.#row(META.storageVersion);
-    if (version) storageVersion.load(text(version));
+    if (version) storageVersion.load(decodeText(version));
     const recovered: RecoveredState = {
       index: this.#counter(META.consistentIndex),
       term: this.#counter(META.term),
@@ -147,7 +147,7 @@ export class StateLoader {
   }
 
   #row(name: Uint8Array): Uint8Array | undefined {
-    return this.#meta.get(text(name));
+    return this.#meta.get(decodeText(name));
   }
 
   #counter(name: Uint8Array): number {
@@ -161,6 +161,6 @@ export class StateLoader {
   }
 }
 
-function text(bytes: Uint8Array): string {
+function decodeText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }

@@ -14,14 +14,14 @@ import type { StoreOperation } from "../backend/store.ts";
 import { WriteBuffer, type AppliedPosition } from "../backend/write-buffer.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import { Mvcc } from "../mvcc/mvcc.ts";
-import type { MvccTallies } from "../mvcc/mvcc-tallies.ts";
+import type { MvccStats } from "../mvcc/mvcc-tallies.ts";
 import { WatchHub } from "../mvcc/watch-hub.ts";
 import { Lessor } from "../lease/lessor.ts";
 import { AuthStore } from "../auth/auth-store.ts";
 import { Membership } from "../cluster/membership.ts";
 import { StorageVersion } from "../cluster/storage-version.ts";
 import { Alarms } from "./alarms.ts";
-import { isWorkedOut, NOTHING } from "./applier.ts";
+import { isEvaluated, EMPTY_RESULT } from "./applier.ts";
 import type { Applied, Apply, ApplyContext } from "./applier.ts";
 import { authGuard } from "./auth-guard.ts";
 import { corruptGuard } from "./corrupt-guard.ts";
@@ -50,7 +50,7 @@ export interface StateMachineOptions {
   readonly persistLeaseCheckpoints: boolean;
   readonly compatibility?: Compatibility | undefined;
   /** Passed in, so that the counters continue when a snapshot replaces this machine. */
-  readonly tallies?: MvccTallies | undefined;
+  readonly stats?: MvccStats | undefined;
 }
 
 /** The position of an entry in the Raft log. */
@@ -103,17 +103,17 @@ export class StateMachine {
       minTtlSeconds: options.minLeaseTtlSeconds,
       persistCheckpoints: options.persistLeaseCheckpoints,
     });
-    const { valueCacheBytes: cacheBytes, tallies, compatibility = DEFAULT_COMPATIBILITY } = options;
+    const { valueCacheBytes: cacheBytes, stats, compatibility = DEFAULT_COMPATIBILITY } = options;
     this.compatibility = compatibility;
     const cacheShare = (): number => this.indexMemory.cacheShare;
-    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, cacheShare, tallies, compatibility });
+    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, cacheShare, stats, compatibility });
     this.indexMemory = new IndexMemory(this, options.dataMemoryBytes ?? Infinity);
     this.membership = new Membership(buffer, options.maxLearners);
     this.storageVersion = new StorageVersion(buffer, () => this.term, compatibility.release);
     this.alarms = new Alarms(buffer);
     this.auth = new AuthStore(buffer);
     this.quota = new Quota(sizes, options.quotaBytes, this.indexMemory);
-    this.#apply = this.#chain();
+    this.#apply = this.#buildApplyChain();
   }
 
   /** The index of the last applied entry. */
@@ -146,11 +146,11 @@ export class StateMachine {
     assert(entry.index > this.#position.index, "no entry is applied twice");
     let applied: Applied;
     try {
-      const applying = request ? this.#apply(operationOf(request), contextOf(entry, request, options)) : NOTHING;
-      applied = isWorkedOut(applying) ? applying : yield* applying;
+      const applying = request ? this.#apply(operationOf(request), contextOf(entry, request, options)) : EMPTY_RESULT;
+      applied = isEvaluated(applying) ? applying : yield* applying;
     } catch (error) {
       if (!(error instanceof DomainError)) throw new EntryFailure(error);
-      applied = { ...NOTHING, fault: error.fault };
+      applied = { ...EMPTY_RESULT, fault: error.fault };
     }
     const { write, response, changes, facts, fault } = applied;
     const writing = write?.();
@@ -171,10 +171,10 @@ export class StateMachine {
   *readTxn(request: TxnRequest): Fetching<TxnResponse> {
     const { mvcc, lessor } = this;
     const context = { records: mvcc, lessor, pace: new Pace(), allowance: new RangeAllowance() };
-    const view = mvcc.viewOfNow();
+    const view = mvcc.currentView();
     const path = yield* choosePath({ view, ...context }, request);
     yield* checkTxn(view, context, request, path);
-    mvcc.noteTxn((path.isSuccess ? request.success : request.failure).length);
+    mvcc.countTxn((path.isSuccess ? request.success : request.failure).length);
     return yield* readTxn(view, context, request, path);
   }
 
@@ -187,11 +187,11 @@ export class StateMachine {
    * Turns everything applied since the last call into one atomic batch. Call `buffer.flushed` once the store has it.
    */
   seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
-    this.#noteSize();
+    this.#persistSize();
     return this.buffer.seal(position);
   }
 
-  #chain(): Apply {
+  #buildApplyChain(): Apply {
     const { mvcc, lessor, membership, alarms, auth } = this;
     const state = { mvcc, lessor, membership, alarms, auth };
     const guards = [
@@ -204,10 +204,10 @@ export class StateMachine {
   }
 
   /** Skips an entry that the members failed to apply. The entry is recorded as failed and changes no data. */
-  passOver(entry: EntryPosition): Outcome {
+  skipFailedEntry(entry: EntryPosition): Outcome {
     this.#position = entry;
     this.failedEntries.add(entry.index);
-    return { index: entry.index, revision: this.mvcc.currentRevision, ...NOTHING, fault: "not-applied" };
+    return { index: entry.index, revision: this.mvcc.currentRevision, ...EMPTY_RESULT, fault: "not-applied" };
   }
 
   /**
@@ -215,11 +215,11 @@ export class StateMachine {
    * always give it, and it is written only when they do not. Its row sorts before all records. A LevelDB file that
    * holds it therefore overlaps all older files, and compacting that file rewrites them all.
    */
-  #noteSize(): void {
-    const { lastingDbSize } = this.sizes;
-    if (lastingDbSize === this.sizes.restoredFrom(this.#writtenDbSize)) return;
-    this.#writtenDbSize = lastingDbSize;
-    this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(lastingDbSize));
+  #persistSize(): void {
+    const { allocatedDbSize } = this.sizes;
+    if (allocatedDbSize === this.sizes.sizeAfterRestore(this.#writtenDbSize)) return;
+    this.#writtenDbSize = allocatedDbSize;
+    this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(allocatedDbSize));
   }
 }
 

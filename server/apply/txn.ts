@@ -3,16 +3,16 @@ import { DomainError } from "../base/domain-error.ts";
 import type { Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import type { RangeRequest, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
-import { ready, type Deferred } from "../mvcc/deferred.ts";
+import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
-import { answerRange } from "../mvcc/range-answer.ts";
+import { buildRangeResponse } from "../mvcc/range-answer.ts";
 import { planRange, type RangeView } from "../mvcc/range-plan.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
-import { holds, type CompareSource } from "./compare.ts";
-import { responseOp, type PlainAnswers } from "./plain-answers.ts";
+import { allComparesHold, type CompareSource } from "./compare.ts";
+import { responseOp, type TxnResponseCache } from "./plain-answers.ts";
 import type { RangeAllowance } from "./range-allowance.ts";
-import { TxnAnswer } from "./txn-answer.ts";
+import { TxnWireResponse } from "./txn-answer.ts";
 import { checkPut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 
 /** Which branch a txn takes, and the txns nested in that branch by their place in it. */
@@ -24,7 +24,7 @@ export interface TxnPath {
 /** What the operations of a branch are done with. */
 export interface TxnContext extends KvContext {
   readonly pace: Pace;
-  readonly answers: PlainAnswers;
+  readonly responseCache: TxnResponseCache;
   /** Ranges are left out where nobody waits for their answer. */
   readonly skipsRanges: boolean;
   readonly allowance: RangeAllowance;
@@ -34,12 +34,12 @@ const NOTHING_NESTED: ReadonlyMap<number, TxnPath> = new Map();
 
 /** Chooses the branches of a txn and of all that are nested in them, before anything is written. */
 export function* choosePath(source: CompareSource, txn: TxnRequest): Fetching<TxnPath> {
-  const isSuccess = yield* holds(source, txn.compare);
+  const isSuccess = yield* allComparesHold(source, txn.compare);
   const operations = branch(txn, isSuccess);
   if (!operations.some(({ request }) => request.case === "requestTxn")) return { isSuccess, nested: NOTHING_NESTED };
   const nested = new Map<number, TxnPath>();
-  for (const [at, { request }] of operations.entries()) {
-    if (request.case === "requestTxn") nested.set(at, yield* choosePath(source, request.value));
+  for (const [index, { request }] of operations.entries()) {
+    if (request.case === "requestTxn") nested.set(index, yield* choosePath(source, request.value));
     if (source.pace.isDue()) yield;
   }
   return { isSuccess, nested };
@@ -52,10 +52,10 @@ export function* checkTxn(
   txn: TxnRequest,
   path: TxnPath,
 ): Slices<void> {
-  for (const [at, { request }] of branch(txn, path.isSuccess).entries()) {
+  for (const [index, { request }] of branch(txn, path.isSuccess).entries()) {
     if (request.case === "requestRange") checkRange(view, request.value);
     else if (request.case === "requestPut") checkPut(view, context, request.value);
-    else if (request.case === "requestTxn") yield* checkTxn(view, context, request.value, must(path.nested.get(at)));
+    else if (request.case === "requestTxn") yield* checkTxn(view, context, request.value, must(path.nested.get(index)));
     if (context.pace.isDue()) yield;
   }
 }
@@ -69,11 +69,11 @@ export function* executeTxn(
 ): Fetching<Deferred<TxnResponse>> {
   const parts: Deferred<ResponseOp>[] = [];
   for (const operation of branch(request, path.isSuccess)) {
-    const part = executeAtOnce(txn, context, operation);
+    const part = tryExecuteSimpleOp(txn, context, operation);
     parts.push(part ?? (yield* executeOp(txn, context, operation, path.nested.get(parts.length))));
     if (context.pace.isDue()) yield;
   }
-  return joined(parts, path.isSuccess, context);
+  return combineResponses(parts, path.isSuccess, context);
 }
 
 /** A txn of ranges only, against any view. */
@@ -90,12 +90,12 @@ export function* readTxn(
       allowance.check();
       const plan = yield* planRange(view, operation.value);
       allowance.spend(plan);
-      const value = yield* answerRange(records, plan);
+      const value = yield* buildRangeResponse(records, plan);
       responses.push(responseOp({ case: "responseRange", value }));
     }
     if (pace.isDue()) yield;
   }
-  return new TxnAnswer(path.isSuccess, responses, revisionHeader(view.currentRevision));
+  return new TxnWireResponse(path.isSuccess, responses, revisionHeader(view.currentRevision));
 }
 
 /** Whether nothing but ranges can happen, so that it need not go through the log. */
@@ -111,22 +111,22 @@ function isRange({ request }: RequestOp): boolean {
  * A put or a deletion of one key whose answer holds no key either: what large txns are made of. Undefined, and nothing is done,
  * for any other.
  */
-function executeAtOnce(
+function tryExecuteSimpleOp(
   txn: WriteTxn,
-  { answers }: TxnContext,
+  { responseCache }: TxnContext,
   { request }: RequestOp,
 ): Deferred<ResponseOp> | undefined {
   if (request.case === "requestPut") {
     const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request.value;
     if (prevKv || ignoreValue || ignoreLease) return undefined;
     txn.put(key, value, lease);
-    return answers.put(txn.currentRevision);
+    return responseCache.put(txn.currentRevision);
   }
   if (request.case === "requestDeleteRange") {
     const { key, rangeEnd, prevKv } = request.value;
     if (prevKv || rangeEnd.length > 0) return undefined;
     const deleted = txn.deleteKey(key);
-    return answers.deletion(txn.currentRevision, deleted !== undefined);
+    return responseCache.deletion(txn.currentRevision, deleted !== undefined);
   }
   return undefined;
 }
@@ -140,23 +140,23 @@ function* executeOp(
   switch (request.case) {
     case "requestRange":
       return context.skipsRanges || context.allowance.isUsedUp
-        ? ready(responseOp({ case: undefined }))
+        ? resolvedDeferred(responseOp({ case: undefined }))
         : yield* rangeOp(txn, context, request.value);
     case "requestPut": {
       const response = put(txn, context, request.value, yield* valueOfPut(txn, context, request.value));
-      return mapped(response, (value) => responseOp({ case: "responsePut", value }));
+      return mapDeferred(response, (value) => responseOp({ case: "responsePut", value }));
     }
     case "requestDeleteRange": {
       const response = yield* deleteRange(txn, context, request.value, context.pace);
-      return mapped(response, (value) => responseOp({ case: "responseDeleteRange", value }));
+      return mapDeferred(response, (value) => responseOp({ case: "responseDeleteRange", value }));
     }
     case "requestTxn": {
       const response = yield* executeTxn(txn, context, request.value, must(path));
-      return mapped(response, (value) => responseOp({ case: "responseTxn", value }));
+      return mapDeferred(response, (value) => responseOp({ case: "responseTxn", value }));
     }
     case undefined:
     default:
-      return ready(responseOp({ case: undefined }));
+      return resolvedDeferred(responseOp({ case: undefined }));
   }
 }
 
@@ -168,7 +168,9 @@ function* rangeOp(
 ): Fetching<Deferred<ResponseOp>> {
   const plan = yield* planRange(txn, request);
   allowance.spend(plan);
-  return mapped({ make: () => answerRange(records, plan) }, (value) => responseOp({ case: "responseRange", value }));
+  return mapDeferred({ make: () => buildRangeResponse(records, plan) }, (value) =>
+    responseOp({ case: "responseRange", value }),
+  );
 }
 
 function checkRange(view: RangeView, request: RangeRequest): void {
@@ -183,7 +185,7 @@ function branch(txn: TxnRequest, isSuccess: boolean): readonly RequestOp[] {
 }
 
 /** One answer out of many. */
-function joined(
+function combineResponses(
   parts: readonly Deferred<ResponseOp>[],
   succeeded: boolean,
   { pace, allowance }: TxnContext,
@@ -196,16 +198,16 @@ function joined(
         responses.push("value" in part ? part.value : yield* part.make());
         if (pace.isDue()) yield;
       }
-      return new TxnAnswer(succeeded, responses);
+      return new TxnWireResponse(succeeded, responses);
     },
   };
 }
 
-function mapped<A, B>(deferred: Deferred<A>, change: (value: A) => B): Deferred<B> {
-  if ("value" in deferred) return ready(change(deferred.value));
+function mapDeferred<A, B>(deferred: Deferred<A>, transform: (value: A) => B): Deferred<B> {
+  if ("value" in deferred) return resolvedDeferred(transform(deferred.value));
   return {
     *make() {
-      return change(yield* deferred.make());
+      return transform(yield* deferred.make());
     },
   };
 }

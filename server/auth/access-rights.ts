@@ -3,7 +3,7 @@ import { LargeMap } from "../base/large-map.ts";
 import { Permission_Type as PermissionType, type Permission } from "../proto/gen/auth_pb.js";
 import type { AuthRecords } from "./auth-records.ts";
 import type { Caller } from "./caller.ts";
-import { PermissionRanges, type NamedKeys } from "./permission-ranges.ts";
+import { PermissionRanges, type RequestKeyRange } from "./permission-ranges.ts";
 
 /** The user and the role that may do everything. */
 export const ROOT = "root";
@@ -24,17 +24,17 @@ export class AccessRights {
   }
 
   /** Users or roles are different now. */
-  forget(): void {
+  clearCache(): void {
     this.#ranges = new LargeMap();
   }
 
   /** Faults: user-empty, auth-old-revision, permission-denied. */
-  checkRead(caller: Caller, keys: NamedKeys): void {
+  checkRead(caller: Caller, keys: RequestKeyRange): void {
     this.#check(caller, keys, "read");
   }
 
   /** Faults: user-empty, auth-old-revision, permission-denied. */
-  checkWrite(caller: Caller, keys: NamedKeys): void {
+  checkWrite(caller: Caller, keys: RequestKeyRange): void {
     this.#check(caller, keys, "write");
   }
 
@@ -56,29 +56,29 @@ export class AccessRights {
     return this.#records.user(username)?.roles.includes(role) ?? false;
   }
 
-  #check({ username, revision }: Caller, keys: NamedKeys, way: keyof UserRanges): void {
+  #check({ username, revision }: Caller, keys: RequestKeyRange, accessType: keyof UserRanges): void {
     if (!this.#records.isEnabled) return;
     if (revision === 0) throw new DomainError("user-empty");
     if (revision < this.#records.revision) throw new DomainError("auth-old-revision");
     const user = this.#records.user(username);
     if (!user) throw new DomainError("permission-denied");
     if (user.roles.includes(ROOT)) return;
-    if (!this.#rangesOf(username, user.roles)[way].covers(keys)) throw new DomainError("permission-denied");
+    if (!this.#rangesOf(username, user.roles)[accessType].covers(keys)) throw new DomainError("permission-denied");
   }
 
   #rangesOf(username: string, roles: readonly string[]): UserRanges {
-    const known = this.#ranges.get(username);
-    if (known) return known;
+    const cached = this.#ranges.get(username);
+    if (cached) return cached;
     const granted = roles.flatMap((role) => this.#records.role(role)?.keyPermission ?? []);
     const ranges = {
-      read: new PermissionRanges(granted.filter(includes(PermissionType.READ))),
-      write: new PermissionRanges(granted.filter(includes(PermissionType.WRITE))),
+      read: new PermissionRanges(granted.filter(grantsAccess(PermissionType.READ))),
+      write: new PermissionRanges(granted.filter(grantsAccess(PermissionType.WRITE))),
     };
     this.#ranges.set(username, ranges);
     return ranges;
   }
 }
 
-function includes(way: PermissionType): (permission: Permission) => boolean {
-  return ({ permType }) => permType === way || permType === PermissionType.READWRITE;
+function grantsAccess(accessType: PermissionType): (permission: Permission) => boolean {
+  return ({ permType }) => permType === accessType || permType === PermissionType.READWRITE;
 }

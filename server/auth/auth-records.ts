@@ -6,8 +6,8 @@ import { equalBytes } from "../base/bytes.ts";
 import { LargeMap } from "../base/large-map.ts";
 import { utf8Text } from "../base/utf8-text.ts";
 import { RoleSchema, UserSchema, type Role, type User } from "../proto/gen/auth_pb.js";
-import { withReadableTexts } from "../proto/readable-texts.ts";
-import { sortNames, nameBytes, nameOf } from "./name-order.ts";
+import { escapeInvalidStrings } from "../proto/readable-texts.ts";
+import { sortNames, nameBytes, decodeName } from "./name-order.ts";
 
 /** The buckets whose rows these are. */
 export type AuthBucket = "auth" | "authRoles" | "authUsers";
@@ -53,7 +53,7 @@ export class AuthRecords {
       return;
     }
     const text = utf8Text(key);
-    const name = text ?? nameOf(key);
+    const name = text ?? decodeName(key);
     if (text === undefined) this.#unreadable[bucket].set(name, Uint8Array.from(key));
     if (bucket === "authUsers") this.#users.set(name, decodeUser(value));
     else this.#roles.set(name, fromBinary(RoleSchema, value));
@@ -98,7 +98,7 @@ export class AuthRecords {
 
   putUser(user: User): void {
     this.#buffer.put("authUsers", user.name, toBinary(UserSchema, user));
-    this.#users.set(nameOf(user.name), user);
+    this.#users.set(decodeName(user.name), user);
   }
 
   deleteUser(name: string): void {
@@ -108,7 +108,7 @@ export class AuthRecords {
 
   putRole(role: Role): void {
     this.#buffer.put("authRoles", role.name, toBinary(RoleSchema, role));
-    this.#roles.set(nameOf(role.name), role);
+    this.#roles.set(decodeName(role.name), role);
   }
 
   deleteRole(name: string): void {
@@ -131,7 +131,7 @@ function decodeUser(row: Uint8Array): User {
   try {
     return fromBinary(UserSchema, row);
   } catch {
-    const user = fromBinary(UserSchema, withReadableTexts(UserSchema, row));
+    const user = fromBinary(UserSchema, escapeInvalidStrings(UserSchema, row));
     return { ...user, roles: sortNames(user.roles) };
   }
 }

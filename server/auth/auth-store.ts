@@ -47,7 +47,7 @@ export class AuthStore {
   /** After the last row. A store that never had auth is at revision 1 from its start on, as etcd's. */
   finishLoading(): void {
     if (this.#records.revision === 0) this.#records.bumpRevision();
-    this.rights.forget();
+    this.rights.clearCache();
   }
 
   get isEnabled(): boolean {
@@ -123,7 +123,7 @@ export class AuthStore {
   addUser({ name, options = create(UserAddOptionsSchema), hashedPassword }: AuthUserAddRequest): void {
     if (name === "") throw new DomainError("user-empty");
     if (this.#records.user(name)) throw new DomainError("user-already-exist");
-    const password = options.noPassword ? EMPTY : decodedHash(hashedPassword);
+    const password = options.noPassword ? EMPTY : requirePasswordHash(hashedPassword);
     this.#putUser(create(UserSchema, { name: nameBytes(name), password, options }));
   }
 
@@ -132,13 +132,13 @@ export class AuthStore {
     if (this.isEnabled && name === ROOT) throw new DomainError("invalid-auth-management");
     this.user(name);
     this.#records.deleteUser(name);
-    this.#changed();
+    this.#onChanged();
   }
 
   /** Faults: user-not-found, no-password-user. */
   changePassword({ name, hashedPassword }: AuthUserChangePasswordRequest): void {
     const user = this.user(name);
-    this.#putUser({ ...user, password: hasNoPassword(user) ? EMPTY : decodedHash(hashedPassword) });
+    this.#putUser({ ...user, password: hasNoPassword(user) ? EMPTY : requirePasswordHash(hashedPassword) });
   }
 
   /** A role that the user has already is no change. Faults: user-not-found, role-not-found. */
@@ -172,7 +172,7 @@ export class AuthStore {
     this.#records.deleteRole(name);
     const holders = [...this.#records.users].filter(({ roles }) => roles.includes(name));
     for (const user of holders) this.#records.putUser(withoutRole(user, name));
-    this.#changed();
+    this.#onChanged();
   }
 
   /** Faults: permission-not-given, invalid-auth-management, role-not-found. */
@@ -188,9 +188,9 @@ export class AuthStore {
   /** Faults: role-not-found, permission-not-granted. */
   revokePermission({ role: name, key, rangeEnd }: AuthRoleRevokePermissionRequest): void {
     const role = this.#role(name);
-    const left = role.keyPermission.filter((permission) => !namesSame(permission, { key, rangeEnd }));
-    if (left.length === role.keyPermission.length) throw new DomainError("permission-not-granted");
-    this.#putRole({ ...role, keyPermission: left });
+    const remaining = role.keyPermission.filter((permission) => !hasSameKeyRange(permission, { key, rangeEnd }));
+    if (remaining.length === role.keyPermission.length) throw new DomainError("permission-not-granted");
+    this.#putRole({ ...role, keyPermission: remaining });
   }
 
   #role(name: string): Role {
@@ -201,30 +201,30 @@ export class AuthStore {
 
   #putUser(user: User): void {
     this.#records.putUser(user);
-    this.#changed();
+    this.#onChanged();
   }
 
   #putRole(role: Role): void {
     this.#records.putRole(role);
-    this.#changed();
+    this.#onChanged();
   }
 
-  #changed(): void {
+  #onChanged(): void {
     this.#records.bumpRevision();
-    this.rights.forget();
+    this.rights.clearCache();
   }
 }
 
 /** In the order of keys; a permission for the same keys takes the new type. */
 function withPermission(permissions: readonly Permission[], granted: Permission): Permission[] {
   // etcd looks at the first permission that begins at the key and no further; others for the same keys stay beside it.
-  const at = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);
-  const found = permissions[at];
-  if (found && namesSame(found, granted)) return permissions.with(at, granted);
+  const index = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);
+  const found = permissions[index];
+  if (found && hasSameKeyRange(found, granted)) return permissions.with(index, granted);
   return [...permissions, granted].toSorted((a, b) => compareBytes(a.key, b.key));
 }
 
-function namesSame(permission: Permission, { key, rangeEnd }: Pick<Permission, "key" | "rangeEnd">): boolean {
+function hasSameKeyRange(permission: Permission, { key, rangeEnd }: Pick<Permission, "key" | "rangeEnd">): boolean {
   return equalBytes(permission.key, key) && equalBytes(permission.rangeEnd, rangeEnd);
 }
 
@@ -238,7 +238,7 @@ function hasNoPassword({ options }: User): boolean {
 }
 
 /** Empty where none came: nothing matches it then. */
-function decodedHash(text: string): Uint8Array {
+function requirePasswordHash(text: string): Uint8Array {
   const hash = decodePasswordHash(text);
   if (!hash) throw new DomainError("no-password-user");
   return hash;

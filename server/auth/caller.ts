@@ -6,4 +6,4 @@ export interface Caller {
 }
 
 /** Who has not said who it is. */
-export const NOBODY: Caller = { username: "", revision: 0 };
+export const ANONYMOUS_CALLER: Caller = { username: "", revision: 0 };

@@ -1,5 +1,5 @@
 import { compareBytes } from "../base/bytes.ts";
-import { readableText } from "../proto/readable-texts.ts";
+import { decodeOrEscapeUtf8 } from "../proto/readable-texts.ts";
 
 const ENCODER = new TextEncoder();
 
@@ -16,6 +16,6 @@ export function nameBytes(name: string): Uint8Array {
 }
 
 /** The name in a row's key. One that is not UTF-8 reads as it does in the log. */
-export function nameOf(bytes: Uint8Array): string {
-  return readableText(bytes);
+export function decodeName(bytes: Uint8Array): string {
+  return decodeOrEscapeUtf8(bytes);
 }

@@ -8,7 +8,7 @@ interface Interval {
 }
 
 /** The key, or the range of keys, that a permission or a request names, as the wire says it. */
-export interface NamedKeys {
+export interface RequestKeyRange {
   readonly key: Uint8Array;
   /** Empty: the one key. One zero byte: from the key on. */
   readonly rangeEnd: Uint8Array;
@@ -22,12 +22,12 @@ export class PermissionRanges {
   /** In order, none overlapping or meeting another. */
   readonly #merged: readonly Interval[];
 
-  constructor(granted: readonly NamedKeys[]) {
+  constructor(granted: readonly RequestKeyRange[]) {
     this.#merged = merge(granted.map(intervalOf).filter(({ from, to }) => to === undefined || from < to));
   }
 
   /** Whether all of it is granted. A range that ends before it begins needs its first key alone. */
-  covers(keys: NamedKeys): boolean {
+  covers(keys: RequestKeyRange): boolean {
     const { from, to } = intervalOf(keys);
     const interval = this.#lastBefore(from);
     if (!interval || (interval.to !== undefined && interval.to <= from)) return false;
@@ -48,13 +48,13 @@ export class PermissionRanges {
 }
 
 /** Whether a permission may name these keys: some key, and an end beyond it. */
-export function isValidPermission({ key, rangeEnd }: NamedKeys): boolean {
+export function isValidPermission({ key, rangeEnd }: RequestKeyRange): boolean {
   if (key.length === 0) return false;
   const { from, to } = intervalOf({ key, rangeEnd });
   return to === undefined || from < to;
 }
 
-function intervalOf({ key, rangeEnd }: NamedKeys): Interval {
+function intervalOf({ key, rangeEnd }: RequestKeyRange): Interval {
   const from = byteString(key);
   if (rangeEnd.length === 0) return { from, to: `${from}\0` };
   return { from, to: rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : byteString(rangeEnd) };

@@ -66,9 +66,9 @@ export class SimpleTokens {
 }
 
 /** The random part of a new token; `below` draws a number from the operating system's randomness. */
-export function tokenPrefix(below: (bound: number) => number): string {
+export function tokenPrefix(randomBelow: (bound: number) => number): string {
   let prefix = "";
-  for (let i = 0; i < PREFIX_LENGTH; i++) prefix += LETTERS[below(LETTERS.length)] ?? "";
+  for (let i = 0; i < PREFIX_LENGTH; i++) prefix += LETTERS[randomBelow(LETTERS.length)] ?? "";
   return prefix;
 }
 

@@ -34,7 +34,7 @@ const PREFIX = {
   meta: 0x19,
 } as const satisfies Record<AnyBucket, number>;
 
-const BUCKET_OF = new Map<number, AnyBucket>(
+const BUCKET_BY_PREFIX = new Map<number, AnyBucket>(
   ([PRIVATE, ...BUCKETS] as const).map((bucket) => [PREFIX[bucket], bucket]),
 );
 
@@ -85,7 +85,7 @@ export const ALL_BUCKETS: StoreRange = { from: Uint8Array.of(PREFIX.alarm), to: 
 
 /** The bucket and the key within it (a view, not a copy) of a key in the store. */
 export function splitBucketKey(storeKey: Uint8Array): { readonly bucket: AnyBucket; readonly key: Uint8Array } {
-  const bucket = must(BUCKET_OF.get(must(storeKey[0])), "a key in the store begins with a bucket's prefix");
+  const bucket = must(BUCKET_BY_PREFIX.get(must(storeKey[0])), "a key in the store begins with a bucket's prefix");
   return { bucket, key: storeKey.subarray(1) };
 }
 

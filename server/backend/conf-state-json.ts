@@ -13,10 +13,10 @@ interface ConfStateJson {
 /** Row `confState` of bucket meta as etcd writes it: empty lists are left out, ids are numbers beyond 2^53. */
 export function confStateJson(state: ConfState): Uint8Array {
   const lists = [
-    list("voters", state.voters),
-    list("learners", state.learners),
-    list("voters_outgoing", state.votersOutgoing),
-    list("learners_next", state.learnersNext),
+    formatIdList("voters", state.voters),
+    formatIdList("learners", state.learners),
+    formatIdList("voters_outgoing", state.votersOutgoing),
+    formatIdList("learners_next", state.learnersNext),
   ].join("");
   return new TextEncoder().encode(`{${lists}"auto_leave":${state.autoLeave}}`);
 }
@@ -33,6 +33,6 @@ export function parseConfState(row: Uint8Array): ConfState {
   };
 }
 
-function list(name: string, ids: readonly NodeId[]): string {
+function formatIdList(name: string, ids: readonly NodeId[]): string {
   return ids.length === 0 ? "" : `"${name}":[${ids.join(",")}],`;
 }

@@ -1,7 +1,7 @@
 import { assert } from "../base/assert.ts";
 import type { Revision } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
-import { markOf, REVISION_BYTES, rowKey, type RevisionKey } from "./revision.ts";
+import { packSubRevision, REVISION_BYTES, rowKey, type RevisionKey } from "./revision.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 
 /** Rows that become operations between two pauses. An ordinary batch has fewer. */
@@ -11,7 +11,7 @@ export const SLICE_ROWS = 4096;
 export class RevisionRows {
   #mains: number[] = [];
   /** As `markOf` makes them. */
-  #marks: number[] = [];
+  #packedSubs: number[] = [];
   /** Undefined where the record was removed again. */
   #records: (Uint8Array | undefined)[] = [];
   #bytes = 0;
@@ -33,7 +33,7 @@ export class RevisionRows {
     const last = this.#mains.length - 1;
     assert(last < 0 || this.#isBefore(last, main, sub), "records come in the order of their revisions");
     this.#mains.push(main);
-    this.#marks.push(markOf(revision));
+    this.#packedSubs.push(packSubRevision(revision));
     this.#records.push(record);
     this.#bytes += 1 + REVISION_BYTES + record.length;
   }
@@ -42,52 +42,52 @@ export class RevisionRows {
   appendAll(rows: RevisionRows): void {
     const [main, last] = [rows.firstMain, this.#mains.at(-1)];
     assert(main === undefined || last === undefined || last < main, "records come in the order of their revisions");
-    this.#mains = joined(this.#mains, rows.#mains);
-    this.#marks = joined(this.#marks, rows.#marks);
-    this.#records = joined(this.#records, rows.#records);
+    this.#mains = concatColumns(this.#mains, rows.#mains);
+    this.#packedSubs = concatColumns(this.#packedSubs, rows.#packedSubs);
+    this.#records = concatColumns(this.#records, rows.#records);
     this.#bytes += rows.#bytes;
   }
 
   get(main: Revision, sub: number): Uint8Array | undefined {
-    const at = this.#find(main, sub);
-    return at === undefined ? undefined : this.#records[at];
+    const index = this.#find(main, sub);
+    return index === undefined ? undefined : this.#records[index];
   }
 
   /** Whether it was there. */
   remove(main: Revision, sub: number): boolean {
-    const at = this.#find(main, sub);
-    if (at === undefined) return false;
-    this.#records[at] = undefined;
+    const index = this.#find(main, sub);
+    if (index === undefined) return false;
+    this.#records[index] = undefined;
     return true;
   }
 
   /** Appends the rows from `main` on to `into` until that holds `limit`. */
   collectFrom(main: Revision, limit: number, into: StoreRow[]): void {
-    for (let at = this.#lowerBound(main, 0); at < this.#mains.length && into.length < limit; at++) {
-      const record = this.#records[at];
-      if (record) into.push([this.#storeKey(at), record]);
+    for (let index = this.#lowerBound(main, 0); index < this.#mains.length && into.length < limit; index++) {
+      const record = this.#records[index];
+      if (record) into.push([this.#storeKey(index), record]);
     }
   }
 
   *operations(): Slices<StoreOperation[]> {
     const operations: StoreOperation[] = [];
-    for (let at = 0; at < this.#mains.length; at++) {
-      if (at > 0 && at % SLICE_ROWS === 0) yield;
-      const value = this.#records[at];
-      if (value) operations.push({ key: this.#storeKey(at), value });
+    for (let index = 0; index < this.#mains.length; index++) {
+      if (index > 0 && index % SLICE_ROWS === 0) yield;
+      const value = this.#records[index];
+      if (value) operations.push({ key: this.#storeKey(index), value });
     }
     return operations;
   }
 
   /** Made when it is needed: rows that wait need not hold the memory. */
-  #storeKey(at: number): Uint8Array {
-    const mark = this.#marks[at] as number;
-    return rowKey({ main: this.#mains[at] as number, sub: mark >>> 1, isTombstone: (mark & 1) === 1 });
+  #storeKey(index: number): Uint8Array {
+    const packedSub = this.#packedSubs[index] as number;
+    return rowKey({ main: this.#mains[index] as number, sub: packedSub >>> 1, isTombstone: (packedSub & 1) === 1 });
   }
 
   #find(main: Revision, sub: number): number | undefined {
-    const at = this.#lowerBound(main, sub);
-    return this.#mains[at] === main && (this.#marks[at] as number) >>> 1 === sub ? at : undefined;
+    const index = this.#lowerBound(main, sub);
+    return this.#mains[index] === main && (this.#packedSubs[index] as number) >>> 1 === sub ? index : undefined;
   }
 
   #lowerBound(main: Revision, sub: number): number {
@@ -101,14 +101,14 @@ export class RevisionRows {
     return low;
   }
 
-  #isBefore(at: number, main: Revision, sub: number): boolean {
-    const there = this.#mains[at] as number;
-    return there < main || (there === main && (this.#marks[at] as number) >>> 1 < sub);
+  #isBefore(index: number, main: Revision, sub: number): boolean {
+    const rowMain = this.#mains[index] as number;
+    return rowMain < main || (rowMain === main && (this.#packedSubs[index] as number) >>> 1 < sub);
   }
 }
 
-function joined<T>(first: T[], second: readonly T[]): T[] {
+function concatColumns<T>(first: T[], second: readonly T[]): T[] {
   if (second.length > first.length) return first.concat(second);
-  for (const each of second) first.push(each);
+  for (const item of second) first.push(item);
   return first;
 }

@@ -15,7 +15,7 @@ export const REVISION_BYTES = 17;
 export const TOMBSTONE_BYTES = 18;
 
 const SEPARATOR = 0x5f;
-const TOMBSTONE_MARK = 0x74;
+const TOMBSTONE_MARKER = 0x74;
 
 /** etcd's row key of a record. */
 export function encodeRevision(main: Revision, sub: number, isTombstone: boolean): Uint8Array {
@@ -39,19 +39,19 @@ function writeRevision(into: Uint8Array, position: number, main: Revision, sub: 
   writeUint64(into, position, main);
   into[position + 8] = SEPARATOR;
   writeUint64(into, position + 9, sub);
-  if (isTombstone) into[position + 17] = TOMBSTONE_MARK;
+  if (isTombstone) into[position + 17] = TOMBSTONE_MARKER;
 }
 
 /** The revision in a row key that starts at `position`; undefined if the bytes are none. */
 export function decodeRevision(row: Uint8Array, position = 0): RevisionKey | undefined {
   const length = row.length - position;
-  const isTombstone = length === TOMBSTONE_BYTES && row[position + 17] === TOMBSTONE_MARK;
+  const isTombstone = length === TOMBSTONE_BYTES && row[position + 17] === TOMBSTONE_MARKER;
   if ((length !== REVISION_BYTES && !isTombstone) || row[position + 8] !== SEPARATOR) return undefined;
   return { main: readUint64(row, position), sub: readUint64(row, position + 9), isTombstone };
 }
 
 /** Sub revision and deletion in one number of 32 bits: the former doubled, plus one for a deletion. */
-export function markOf({ sub, isTombstone }: Pick<RevisionKey, "sub" | "isTombstone">): number {
+export function packSubRevision({ sub, isTombstone }: Pick<RevisionKey, "sub" | "isTombstone">): number {
   return sub * 2 + (isTombstone ? 1 : 0);
 }
 

@@ -2,7 +2,7 @@ const PAGE_BYTES = 4096;
 /** What an etcd without keys occupies. */
 const BASE_BYTES = 5 * PAGE_BYTES;
 /** What of a page rows fill: bbolt leaves 10 % free in the key bucket. */
-const PAGE_FILL = 3686;
+const PAGE_FILL_BYTES = 3686;
 /** The element header of a row in a bbolt page. */
 const ROW_OVERHEAD = 16;
 
@@ -14,24 +14,24 @@ export class SizeAccounting {
   #rowBytes = 0;
   #rows = 0;
   #addedRows = 0;
-  #lastingDbSize = BASE_BYTES;
+  #allocatedDbSize = BASE_BYTES;
   #isCompacting = false;
 
   get dbSize(): number {
-    return this.#isCompacting ? Math.max(this.#lastingDbSize, this.dbSizeInUse) : this.#lastingDbSize;
+    return this.#isCompacting ? Math.max(this.#allocatedDbSize, this.dbSizeInUse) : this.#allocatedDbSize;
   }
 
   /**
    * The part of `dbSize` that only `defragment` lowers. Writes during a compaction take the pages that it is about to free.
    * The size therefore does not depend on how far compactions lag behind, as they do on a member that is catching up.
    */
-  get lastingDbSize(): number {
-    return this.#lastingDbSize;
+  get allocatedDbSize(): number {
+    return this.#allocatedDbSize;
   }
 
   /** Shrinks by compaction too. */
   get dbSizeInUse(): number {
-    return BASE_BYTES + Math.floor(this.#rowBytes / PAGE_FILL) * PAGE_BYTES;
+    return BASE_BYTES + Math.floor(this.#rowBytes / PAGE_FILL_BYTES) * PAGE_BYTES;
   }
 
   get rows(): number {
@@ -49,20 +49,20 @@ export class SizeAccounting {
   }
 
   /** Rows of so many bytes in all (keys and values) are there from now on. */
-  added(rowBytes: number, rows = 1): void {
+  addRows(rowBytes: number, rows = 1): void {
     this.#rowBytes += rowBytes + rows * ROW_OVERHEAD;
     this.#rows += rows;
     this.#addedRows += rows;
     this.#grow();
   }
 
-  removed(rowBytes: number): void {
+  removeRow(rowBytes: number): void {
     this.#rowBytes -= rowBytes + ROW_OVERHEAD;
     this.#rows--;
   }
 
   defragment(): void {
-    this.#lastingDbSize = Math.min(this.#lastingDbSize, this.dbSizeInUse);
+    this.#allocatedDbSize = Math.min(this.#allocatedDbSize, this.dbSizeInUse);
   }
 
   /** Whether any compaction is scheduled and not finished. */
@@ -76,15 +76,15 @@ export class SizeAccounting {
    * loaded only to be dropped again, as compacted versions of a saved index are, has taken none.
    */
   restore(dbSize: number): void {
-    this.#lastingDbSize = this.restoredFrom(dbSize);
+    this.#allocatedDbSize = this.sizeAfterRestore(dbSize);
   }
 
   /** The lasting size that a restart would give the current rows, if the store held `dbSize`. */
-  restoredFrom(dbSize: number): number {
+  sizeAfterRestore(dbSize: number): number {
     return Math.max(dbSize, this.#isCompacting ? BASE_BYTES : this.dbSizeInUse);
   }
 
   #grow(): void {
-    this.#lastingDbSize = this.restoredFrom(this.#lastingDbSize);
+    this.#allocatedDbSize = this.sizeAfterRestore(this.#allocatedDbSize);
   }
 }

@@ -38,7 +38,7 @@ export interface Store {
   /** Gives the space of deleted rows back to the file system. */
   compact(range: StoreRange): Promise<void>;
   /** Whether the disk has room for so many bytes that can be done without: a write that fails would be the end. */
-  hasRoomFor(bytes: number): Promise<boolean>;
+  hasFreeSpace(bytes: number): Promise<boolean>;
   /** Bytes on disk, for operators to look at; quota uses our own accounting. */
   sizeOnDisk(): Promise<number>;
   close(): Promise<void>;

@@ -120,7 +120,7 @@ export class WriteBuffer {
     assert(this.#sealed === undefined, "one batch is written at a time");
     this.#sealed = this.#active;
     this.#active = new Generation();
-    return batchOf(this.#sealed, position);
+    return buildBatch(this.#sealed, position);
   }
 
   /** Drops the sealed generation. Call it once the store has its batch. */
@@ -130,7 +130,7 @@ export class WriteBuffer {
   }
 }
 
-function* batchOf({ revisions, others }: Generation, position: AppliedPosition): Slices<readonly StoreOperation[]> {
+function* buildBatch({ revisions, others }: Generation, position: AppliedPosition): Slices<readonly StoreOperation[]> {
   const operations = yield* revisions.operations();
   for (const [key, row] of others) {
     const count = operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
@@ -142,10 +142,10 @@ function* batchOf({ revisions, others }: Generation, position: AppliedPosition):
 
 function positionRows({ index, term, confState }: AppliedPosition): StoreOperation[] {
   const rows: StoreOperation[] = [];
-  const meta = (key: Uint8Array, value: Uint8Array): number => rows.push({ key: bucketKey("meta", key), value });
+  const putMeta = (key: Uint8Array, value: Uint8Array): number => rows.push({ key: bucketKey("meta", key), value });
   // etcd never stores a zero index or term.
-  if (index > 0) meta(META.consistentIndex, uint64Bytes(index));
-  if (term > 0) meta(META.term, uint64Bytes(term));
-  if (confState) meta(META.confState, confStateJson(confState));
+  if (index > 0) putMeta(META.consistentIndex, uint64Bytes(index));
+  if (term > 0) putMeta(META.term, uint64Bytes(term));
+  if (confState) putMeta(META.confState, confStateJson(confState));
   return rows;
 }

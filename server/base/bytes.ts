@@ -3,9 +3,9 @@ const MAX_LOOPED_BYTES = 64;
 
 /** Bytewise order of two byte strings, the order of every key in the house: negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const shared = Math.min(a.length, b.length);
-  if (shared > MAX_LOOPED_BYTES) return Buffer.compare(a, b);
-  for (let i = 0; i < shared; i++) {
+  const commonLength = Math.min(a.length, b.length);
+  if (commonLength > MAX_LOOPED_BYTES) return Buffer.compare(a, b);
+  for (let i = 0; i < commonLength; i++) {
     const difference = (a[i] ?? 0) - (b[i] ?? 0);
     if (difference !== 0) return difference;
   }
@@ -21,13 +21,13 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
-  const whole = new Uint8Array(length);
+  const result = new Uint8Array(length);
   let position = 0;
   for (const part of parts) {
-    whole.set(part, position);
+    result.set(part, position);
     position += part.length;
   }
-  return whole;
+  return result;
 }
 
 /** Whether every byte in [from, to) is zero. */

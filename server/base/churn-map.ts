@@ -1,7 +1,7 @@
 /** Insertions after which the map is made anew, and at least as many as a copy costs. */
-const RENEW_AFTER = 256;
+const RECREATE_AFTER_INSERTIONS = 256;
 /** A larger map holds what lives long anyway, and would take too long to copy. */
-const MAX_RENEWED_SIZE = 2048;
+const MAX_RECREATED_SIZE = 2048;
 
 /**
  * A map for what comes and goes by the thousand each second, such as calls under way.
@@ -27,7 +27,7 @@ export class ChurnMap<K, V> {
   }
 
   set(key: K, value: V): void {
-    if (++this.#insertions >= Math.max(RENEW_AFTER, this.#map.size)) this.#renew();
+    if (++this.#insertions >= Math.max(RECREATE_AFTER_INSERTIONS, this.#map.size)) this.#recreate();
     this.#map.set(key, value);
   }
 
@@ -41,8 +41,8 @@ export class ChurnMap<K, V> {
     return this.#map.values();
   }
 
-  #renew(): void {
+  #recreate(): void {
     this.#insertions = 0;
-    if (this.#map.size <= MAX_RENEWED_SIZE) this.#map = new Map(this.#map);
+    if (this.#map.size <= MAX_RECREATED_SIZE) this.#map = new Map(this.#map);
   }
 }

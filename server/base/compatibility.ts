@@ -12,7 +12,7 @@ export interface Compatibility {
   /** Whether a keys-only range tells the keys' leases. One that is sorted by value always does. */
   readonly keysOnlyHasLease: boolean;
   /** What a put in a txn is refused for when neither its key nor its lease exists. */
-  readonly txnPutMisses: "key" | "lease";
+  readonly txnPutReportsMissing: "key" | "lease";
   readonly authStatusNeedsRoot: boolean;
   /** What follows an alarm in the errors of Status. */
   readonly alarmSuffix: string;
@@ -50,7 +50,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     version: "3.6.16",
     release: { major: 3, minor: 6 },
     keysOnlyHasLease: true,
-    txnPutMisses: "key",
+    txnPutReportsMissing: "key",
     authStatusNeedsRoot: true,
     alarmSuffix: " ",
     unreadableText: "unexpected EOF",
@@ -72,7 +72,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     version: "3.7.4",
     release: { major: 3, minor: 7 },
     keysOnlyHasLease: false,
-    txnPutMisses: "lease",
+    txnPutReportsMissing: "lease",
     authStatusNeedsRoot: false,
     alarmSuffix: "",
     unreadableText: "proto: cannot parse invalid wire-format data",
@@ -97,5 +97,5 @@ export const DEFAULT_COMPATIBILITY = COMPATIBILITIES["3.7"];
 
 /** The one that the flag names; the default for any other text. */
 export function compatibilityNamed(name: string | undefined): Compatibility {
-  return Object.entries(COMPATIBILITIES).find(([each]) => each === name)?.[1] ?? DEFAULT_COMPATIBILITY;
+  return Object.entries(COMPATIBILITIES).find(([key]) => key === name)?.[1] ?? DEFAULT_COMPATIBILITY;
 }

@@ -1,6 +1,6 @@
 /** Upper bounds of buckets, each twice the one before. */
 export function doublingBounds(first: number, count: number): readonly number[] {
-  return Array.from({ length: count }, (_, at) => first * 2 ** at);
+  return Array.from({ length: count }, (_, index) => first * 2 ** index);
 }
 
 /**
@@ -20,9 +20,9 @@ export class Distribution {
 
   observe(value: number): void {
     const { bounds } = this;
-    let at = 0;
-    while (at < bounds.length && value > (bounds[at] as number)) at++;
-    (this.#numbers[at] as number)++;
+    let index = 0;
+    while (index < bounds.length && value > (bounds[index] as number)) index++;
+    (this.#numbers[index] as number)++;
     (this.#numbers[bounds.length + 1] as number) += value;
   }
 
@@ -37,6 +37,6 @@ export class Distribution {
   /** How many values were at or below each bound. */
   get cumulative(): readonly number[] {
     let total = 0;
-    return this.bounds.map((_, at) => (total += this.#numbers[at] as number));
+    return this.bounds.map((_, index) => (total += this.#numbers[index] as number));
   }
 }

@@ -36,10 +36,10 @@ export class FairQueue<T extends Origin> {
   }
 
   /** Takes out the next one that may go. A connection whose first may not is passed over, and keeps its place. */
-  take(mayGo: (item: T) => boolean): T | undefined {
+  take(mayProceed: (item: T) => boolean): T | undefined {
     for (const connections of this.#hosts.values()) {
       for (const [first] of connections.values()) {
-        if (!first || !mayGo(first)) continue;
+        if (!first || !mayProceed(first)) continue;
         this.delete(first);
         moveToEnd(connections, first.connection);
         moveToEnd(this.#hosts, first.host);

@@ -1,5 +1,5 @@
 /** Taken places that are kept before what waits moves up. */
-const MAX_TAKEN = 1024;
+const MAX_CONSUMED_SLOTS = 1024;
 
 /**
  * First in, first out, in constant time. An array's `shift` moves all that is left once the array is large: to empty one of
@@ -28,13 +28,13 @@ export class Fifo<T extends object> {
     if (item === undefined) return undefined;
     this.#items[this.#first++] = undefined;
     if (this.#first === this.#items.length) this.clear();
-    else if (this.#first >= MAX_TAKEN && this.#first >= this.length) this.#moveUp();
+    else if (this.#first >= MAX_CONSUMED_SLOTS && this.#first >= this.length) this.#compact();
     return item;
   }
 
   /** Keeps only what a condition holds for. */
-  retain(isKept: (item: T) => boolean): void {
-    this.#items = this.#items.filter((item) => item !== undefined && isKept(item));
+  retain(predicate: (item: T) => boolean): void {
+    this.#items = this.#items.filter((item) => item !== undefined && predicate(item));
     this.#first = 0;
   }
 
@@ -43,7 +43,7 @@ export class Fifo<T extends object> {
     this.#first = 0;
   }
 
-  #moveUp(): void {
+  #compact(): void {
     this.#items = this.#items.slice(this.#first);
     this.#first = 0;
   }

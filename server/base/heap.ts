@@ -21,9 +21,9 @@ export class Heap<T> {
     items.push(item);
     while (child > 0) {
       const parent = (child - 1) >> 1;
-      const above = items[parent] as T;
-      if (!this.#isBefore(item, above)) break;
-      items[child] = above;
+      const parentItem = items[parent] as T;
+      if (!this.#isBefore(item, parentItem)) break;
+      items[child] = parentItem;
       child = parent;
     }
     items[child] = item;
@@ -33,11 +33,11 @@ export class Heap<T> {
     const items = this.#items;
     const first = items[0];
     const last = items.pop();
-    if (items.length > 0) this.#sink(last as T);
+    if (items.length > 0) this.#siftDown(last as T);
     return first;
   }
 
-  #sink(item: T): void {
+  #siftDown(item: T): void {
     const items = this.#items;
     const half = items.length >> 1;
     let parent = 0;

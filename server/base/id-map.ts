@@ -5,35 +5,35 @@ import { LargeMap } from "./large-map.ts";
  * of a string has one.
  */
 export class IdMap<V extends {}> {
-  readonly #byText = new LargeMap<V>();
+  readonly #map = new LargeMap<V>();
 
   get size(): number {
-    return this.#byText.size;
+    return this.#map.size;
   }
 
   get(id: bigint): V | undefined {
-    return this.#byText.get(textOf(id));
+    return this.#map.get(toKey(id));
   }
 
   has(id: bigint): boolean {
-    return this.#byText.has(textOf(id));
+    return this.#map.has(toKey(id));
   }
 
   set(id: bigint, value: V): void {
-    this.#byText.set(textOf(id), value);
+    this.#map.set(toKey(id), value);
   }
 
   /** Whether it was there. */
   delete(id: bigint): boolean {
-    return this.#byText.delete(textOf(id));
+    return this.#map.delete(toKey(id));
   }
 
   values(): Generator<V> {
-    return this.#byText.values();
+    return this.#map.values();
   }
 }
 
 /** A power of two takes no division. */
-function textOf(id: bigint): string {
+function toKey(id: bigint): string {
   return id.toString(32);
 }

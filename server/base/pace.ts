@@ -3,13 +3,13 @@ const SLICE_UNITS = 500;
 
 /** Says when work that is done in slices has done enough for one: however it is nested, it is counted in one place. */
 export class Pace {
-  #left = SLICE_UNITS;
+  #remainingUnits = SLICE_UNITS;
 
   /** So much work has been done. Whether a pause is due. */
   isDue(units = 1): boolean {
-    this.#left -= units;
-    if (this.#left > 0) return false;
-    this.#left = SLICE_UNITS;
+    this.#remainingUnits -= units;
+    if (this.#remainingUnits > 0) return false;
+    this.#remainingUnits = SLICE_UNITS;
     return true;
   }
 }

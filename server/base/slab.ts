@@ -1,6 +1,6 @@
 const SLAB_BYTES = 64 * 1024;
 /** Larger arrays get memory of their own: they would leave too much of a slab unused. */
-const MAX_PART = SLAB_BYTES / 8;
+const MAX_SLAB_ALLOCATION_BYTES = SLAB_BYTES / 8;
 
 /**
  * Cuts small arrays out of large ones, which is several times cheaper than to allocate each: for many short
@@ -12,13 +12,13 @@ export class Slab {
   readonly #slabBytes: number;
 
   /** `allBytes`: how much will be taken, if that is known. */
-  constructor(allBytes = Infinity) {
-    this.#slabBytes = Math.min(allBytes, SLAB_BYTES);
+  constructor(totalBytes = Infinity) {
+    this.#slabBytes = Math.min(totalBytes, SLAB_BYTES);
   }
 
   /** A zeroed array of this length. */
   take(length: number): Uint8Array {
-    if (length > MAX_PART) return new Uint8Array(length);
+    if (length > MAX_SLAB_ALLOCATION_BYTES) return new Uint8Array(length);
     if (this.#used + length > this.#buffer.byteLength) {
       this.#buffer = new ArrayBuffer(this.#slabBytes);
       this.#used = 0;
@@ -36,16 +36,16 @@ export class Slab {
 }
 
 /** What a part of a request may keep in memory without being counted for it. */
-const MAX_KEPT_BYTES = 8 * 1024;
+const MAX_UNCOUNTED_BYTES = 8 * 1024;
 
 /** A part of what has come from a client, for a call that may hold it for long: a view if that keeps little else, or else a copy. */
-export function keptPart(bytes: Uint8Array, from: number, to: number): Uint8Array {
+export function viewOrCopy(bytes: Uint8Array, from: number, to: number): Uint8Array {
   const view = bytes.subarray(from, to);
-  return bytes.buffer.byteLength - view.length <= MAX_KEPT_BYTES ? view : new Uint8Array(view);
+  return bytes.buffer.byteLength - view.length <= MAX_UNCOUNTED_BYTES ? view : new Uint8Array(view);
 }
 
 /** The same bytes in memory of their own, if they are a part of something larger. */
-export function detached(bytes: Uint8Array): Uint8Array {
+export function copyIfView(bytes: Uint8Array): Uint8Array {
   return bytes.byteLength === bytes.buffer.byteLength ? bytes : bytes.slice();
 }
 
@@ -53,10 +53,10 @@ export function detached(bytes: Uint8Array): Uint8Array {
  * Many arrays that are to be kept for a while. Small ones with memory of their own, as leveldown makes them, become parts of slabs: V8 stops
  * the event loop to free old buffers one by one.
  */
-export function packed(arrays: readonly Uint8Array[]): Uint8Array[] {
+export function packIntoSlabs(arrays: readonly Uint8Array[]): Uint8Array[] {
   const slab = new Slab(arrays.reduce((sum, { length }) => sum + length, 0));
   return arrays.map((bytes) => {
-    if (bytes.length > MAX_PART || bytes.byteLength < bytes.buffer.byteLength) return bytes;
+    if (bytes.length > MAX_SLAB_ALLOCATION_BYTES || bytes.byteLength < bytes.buffer.byteLength) return bytes;
     return slab.copyOf(bytes);
   });
 }

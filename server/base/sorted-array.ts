@@ -23,8 +23,8 @@ export function upperBound<T extends string | number>(items: readonly T[], item:
 }
 
 /** Puts an item at a position: faster than `splice`, which makes an array of what it removed. */
-export function insertAt<T>(array: T[], at: number, item: T): void {
+export function insertAt<T>(array: T[], index: number, item: T): void {
   array.push(item);
-  for (let i = array.length - 1; i > at; i--) array[i] = array[i - 1] as T;
-  array[at] = item;
+  for (let i = array.length - 1; i > index; i--) array[i] = array[i - 1] as T;
+  array[index] = item;
 }

@@ -40,8 +40,8 @@ export class SortedMap<V> {
 
   get(key: ByteString): V | undefined {
     const leaf = this.#leafFor(key);
-    const at = lowerBound(leaf.keys, key);
-    return leaf.keys[at] === key ? leaf.values[at] : undefined;
+    const index = lowerBound(leaf.keys, key);
+    return leaf.keys[index] === key ? leaf.values[index] : undefined;
   }
 
   set(key: ByteString, value: V): void {
@@ -71,17 +71,17 @@ export class SortedMap<V> {
     visit: (key: ByteString, value: V) => unknown,
   ): ByteString | undefined {
     let leaf: Leaf<V> | undefined = this.#leafFor(from);
-    let at = lowerBound(leaf.keys, from);
-    let left = limit;
+    let index = lowerBound(leaf.keys, from);
+    let remaining = limit;
     while (leaf) {
-      for (; at < leaf.keys.length; at++) {
-        const key = leaf.keys[at] as ByteString;
+      for (; index < leaf.keys.length; index++) {
+        const key = leaf.keys[index] as ByteString;
         if (to !== undefined && key >= to) return undefined;
-        if (left-- === 0) return key;
-        if (visit(key, leaf.values[at] as V) === false) left = 0;
+        if (remaining-- === 0) return key;
+        if (visit(key, leaf.values[index] as V) === false) remaining = 0;
       }
       leaf = leaf.next;
-      at = 0;
+      index = 0;
     }
     return undefined;
   }
@@ -94,45 +94,45 @@ export class SortedMap<V> {
 
   #insert(node: Node<V>, key: ByteString, value: V): Split<V> | undefined {
     if (!isInner(node)) return this.#insertIntoLeaf(node, key, value);
-    const at = upperBound(node.keys, key);
-    const split = this.#insert(node.children[at] as Node<V>, key, value);
+    const index = upperBound(node.keys, key);
+    const split = this.#insert(node.children[index] as Node<V>, key, value);
     if (!split) return undefined;
-    insertAt(node.keys, at, split.key);
-    insertAt(node.children, at + 1, split.right);
+    insertAt(node.keys, index, split.key);
+    insertAt(node.children, index + 1, split.right);
     return node.children.length > WIDTH ? splitInner(node) : undefined;
   }
 
   #insertIntoLeaf(leaf: Leaf<V>, key: ByteString, value: V): Split<V> | undefined {
-    const at = lowerBound(leaf.keys, key);
-    if (leaf.keys[at] === key) {
-      leaf.values[at] = value;
+    const index = lowerBound(leaf.keys, key);
+    if (leaf.keys[index] === key) {
+      leaf.values[index] = value;
       return undefined;
     }
     this.#size++;
-    insertAt(leaf.keys, at, key);
-    insertAt(leaf.values, at, value);
+    insertAt(leaf.keys, index, key);
+    insertAt(leaf.values, index, value);
     if (leaf.keys.length <= WIDTH) return undefined;
     // Keys that come in ascending order leave full leaves behind.
-    const isAppend = leaf.next === undefined && at === WIDTH;
+    const isAppend = leaf.next === undefined && index === WIDTH;
     return splitLeaf(leaf, isAppend ? WIDTH : WIDTH >> 1);
   }
 
   /** Whether the node is empty now. */
   #remove(node: Node<V>, key: ByteString): boolean {
     if (!isInner(node)) return this.#removeFromLeaf(node, key);
-    const at = upperBound(node.keys, key);
-    if (!this.#remove(node.children[at] as Node<V>, key)) return false;
-    node.children.splice(at, 1);
-    node.keys.splice(Math.max(at - 1, 0), 1);
+    const index = upperBound(node.keys, key);
+    if (!this.#remove(node.children[index] as Node<V>, key)) return false;
+    node.children.splice(index, 1);
+    node.keys.splice(Math.max(index - 1, 0), 1);
     return node.children.length === 0;
   }
 
   #removeFromLeaf(leaf: Leaf<V>, key: ByteString): boolean {
-    const at = lowerBound(leaf.keys, key);
-    if (leaf.keys[at] !== key) return false;
+    const index = lowerBound(leaf.keys, key);
+    if (leaf.keys[index] !== key) return false;
     this.#size--;
-    leaf.keys.splice(at, 1);
-    leaf.values.splice(at, 1);
+    leaf.keys.splice(index, 1);
+    leaf.values.splice(index, 1);
     if (leaf.keys.length > 0 || leaf === this.#root) return false;
     if (leaf.previous) leaf.previous.next = leaf.next;
     if (leaf.next) leaf.next.previous = leaf.previous;
@@ -148,10 +148,10 @@ function isInner<V>(node: Node<V>): node is Inner<V> {
   return "children" in node;
 }
 
-function splitLeaf<V>(leaf: Leaf<V>, at: number): Split<V> {
+function splitLeaf<V>(leaf: Leaf<V>, index: number): Split<V> {
   const right: Leaf<V> = {
-    keys: leaf.keys.splice(at),
-    values: leaf.values.splice(at),
+    keys: leaf.keys.splice(index),
+    values: leaf.values.splice(index),
     next: leaf.next,
     previous: leaf,
   };

@@ -1,12 +1,12 @@
 import { CommandError } from "./command-error.ts";
 
 /** The one argument that a command takes; the other commands of etcdutl count theirs in words of their own. */
-export function exactlyOne(args: readonly string[]): string {
-  const [only] = args;
-  if (only === undefined || args.length > 1) {
+export function requireOneArgument(args: readonly string[]): string {
+  const [argument] = args;
+  if (argument === undefined || args.length > 1) {
     throw new CommandError(`accepts 1 arg(s), received ${String(args.length)}`);
   }
-  return only;
+  return argument;
 }
 
 /** The flags that have to be given, by their names in `Flags`; all that are missing are named at once, as etcd's tools do. */

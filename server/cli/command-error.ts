@@ -19,18 +19,18 @@ export class CommandError extends Error {
 export const ExitCode = { error: 1, unsupportedOutput: 4, badArguments: 128 } as const;
 
 /** Outcomes whose message says all that a person needs. */
-const EXPLAINED = [RestoreError, SnapshotError, WalError, DataFolderError];
+const USER_FACING_ERRORS = [RestoreError, SnapshotError, WalError, DataFolderError];
 
 /** The one line and the exit code for an outcome; undefined for a bug. */
-export function explain(error: unknown): { readonly line: string; readonly exitCode: number } | undefined {
+export function explainError(error: unknown): { readonly line: string; readonly exitCode: number } | undefined {
   if (error instanceof CommandError) return { line: error.message, exitCode: error.exitCode };
-  if (error instanceof DiskError) return { line: diskLine(error), exitCode: ExitCode.error };
-  const isExplained = error instanceof Error && EXPLAINED.some((kind) => error instanceof kind);
-  return isExplained ? { line: error.message, exitCode: ExitCode.error } : undefined;
+  if (error instanceof DiskError) return { line: diskErrorMessage(error), exitCode: ExitCode.error };
+  const isUserFacing = error instanceof Error && USER_FACING_ERRORS.some((errorClass) => error instanceof errorClass);
+  return isUserFacing ? { line: error.message, exitCode: ExitCode.error } : undefined;
 }
 
 /** "open FILE: no such file or directory", as Go programs say it. */
-function diskLine({ operation, path, cause, message }: DiskError): string {
-  const words = cause instanceof Error ? /^E[A-Z]+: (.+?), /.exec(cause.message)?.[1] : undefined;
-  return words === undefined ? message : `${operation} ${path}: ${words}`;
+function diskErrorMessage({ operation, path, cause, message }: DiskError): string {
+  const description = cause instanceof Error ? /^E[A-Z]+: (.+?), /.exec(cause.message)?.[1] : undefined;
+  return description === undefined ? message : `${operation} ${path}: ${description}`;
 }

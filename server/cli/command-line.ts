@@ -1,6 +1,6 @@
 import { Command, CommanderError } from "commander";
-import { CommandError, explain, ExitCode } from "./command-error.ts";
-import { textRefusal } from "./raw-arguments.ts";
+import { CommandError, explainError, ExitCode } from "./command-error.ts";
+import { validateUtf8Arguments } from "./raw-arguments.ts";
 import { outputFailure } from "./standard-output.ts";
 
 /**
@@ -8,15 +8,15 @@ import { outputFailure } from "./standard-output.ts";
  * goes to standard output, and a bug shows its stack.
  */
 export function toolCommand(name: string): Command {
-  return prepare(new Command(name));
+  return applyConventions(new Command(name));
 }
 
 /** A command below another one, with the same manners. */
 export function subcommand(parent: Command, name: string): Command {
-  return prepare(parent.command(name));
+  return applyConventions(parent.command(name));
 }
 
-function prepare(command: Command): Command {
+function applyConventions(command: Command): Command {
   return command
     .exitOverride()
     .allowExcessArguments()
@@ -26,9 +26,9 @@ function prepare(command: Command): Command {
 }
 
 /** Throws unless these arguments, and the variables with this prefix, are text. */
-export function requireText(args: readonly string[], variablePrefix: string): void {
-  const refusal = textRefusal(args, variablePrefix);
-  if (refusal !== undefined) throw new CommandError(refusal, ExitCode.badArguments);
+export function requireUtf8(args: readonly string[], variablePrefix: string): void {
+  const problem = validateUtf8Arguments(args, variablePrefix);
+  if (problem !== undefined) throw new CommandError(problem, ExitCode.badArguments);
 }
 
 /** Runs a tool to its end and sets the exit code. */
@@ -43,7 +43,7 @@ export async function runTool(program: Command, args: readonly string[]): Promis
     await program.parseAsync(args, { from: "user" });
   } catch (error) {
     if (error instanceof CommanderError) return showUsageError(program, error);
-    const explained = explain(error);
+    const explained = explainError(error);
     if (explained === undefined) throw error;
     process.stderr.write(`Error: ${explained.line}\n`);
     process.exitCode = explained.exitCode;
@@ -52,11 +52,11 @@ export async function runTool(program: Command, args: readonly string[]): Promis
 
 /** The one argument that a command takes; anything else ends with etcd's code for bad arguments. */
 export function onlyArgument(args: readonly string[], command: string): string {
-  const [only] = args;
-  if (only === undefined || args.length > 1) {
+  const [argument] = args;
+  if (argument === undefined || args.length > 1) {
     throw new CommandError(`${command} requires exactly one argument`, ExitCode.badArguments);
   }
-  return only;
+  return argument;
 }
 
 /** A counter as Go reads it for a flag. */
@@ -73,7 +73,7 @@ export function parseCount(text: string, flag: string): number {
 }
 
 /** Go's flags allow `--flag=true`, which commander does not know. */
-export function withPlainSwitches(args: readonly string[], switches: readonly string[]): readonly string[] {
+export function normalizeBooleanFlags(args: readonly string[], switches: readonly string[]): readonly string[] {
   return args.flatMap((arg) => {
     const [, name = "", value = ""] = /^--([^=]+)=(true|false|1|0|t|f)$/i.exec(arg) ?? [];
     if (!switches.includes(name)) return [arg];
@@ -85,23 +85,23 @@ function showUsageError(program: Command, error: CommanderError): void {
   if (error.exitCode === 0) return;
   if (error.code === "commander.help") {
     // A command without its subcommand: show what there is.
-    process.stdout.write(helpOf(program));
+    process.stdout.write(helpForArguments(program));
     return;
   }
-  process.stderr.write(`Error: ${inGoWords(program, error)}\nRun '${program.name()} --help' for usage.\n`);
+  process.stderr.write(`Error: ${cobraErrorMessage(program, error)}\nRun '${program.name()} --help' for usage.\n`);
   process.exitCode = ExitCode.error;
 }
 
-function helpOf(program: Command): string {
-  const asked =
+function helpForArguments(program: Command): string {
+  const requested =
     program.args.length === 0 ? program : program.commands.find((command) => command.name() === program.args[0]);
-  return (asked ?? program).helpInformation();
+  return (requested ?? program).helpInformation();
 }
 
-function inGoWords(program: Command, { code, message }: CommanderError): string {
-  const named = /'([^']*)'/.exec(message)?.[1] ?? "";
-  if (code === "commander.unknownCommand") return `unknown command "${named}" for "${program.name()}"`;
-  if (code === "commander.unknownOption") return `unknown flag: ${named}`;
-  if (code === "commander.optionMissingArgument") return `flag needs an argument: ${named.split(" ")[0] ?? ""}`;
+function cobraErrorMessage(program: Command, { code, message }: CommanderError): string {
+  const quotedName = /'([^']*)'/.exec(message)?.[1] ?? "";
+  if (code === "commander.unknownCommand") return `unknown command "${quotedName}" for "${program.name()}"`;
+  if (code === "commander.unknownOption") return `unknown flag: ${quotedName}`;
+  if (code === "commander.optionMissingArgument") return `flag needs an argument: ${quotedName.split(" ")[0] ?? ""}`;
   return message.replace(/^error: /, "");
 }

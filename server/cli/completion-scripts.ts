@@ -10,7 +10,9 @@ export interface Completion {
 /** For bash: words by the command typed so far, files where none fits. */
 export function bashCompletion(tool: string, completions: readonly Completion[]): string {
   const known = completions.filter(({ path }) => path.length > 0).map(({ path }) => `"${pathText(path)}"`);
-  const cases = completions.map((each) => `    "${pathText(each.path)}") words="${wordsOf(each).join(" ")}" ;;`);
+  const cases = completions.map(
+    (completion) => `    "${pathText(completion.path)}") words="${candidateWords(completion).join(" ")}" ;;`,
+  );
   return `# bash completion for ${tool}
 _${tool}() {
   local current="\${COMP_WORDS[COMP_CWORD]}" path="" words="" word
@@ -37,31 +39,36 @@ ${bashCompletion(tool, completions)}`;
 
 /** For fish. */
 export function fishCompletion(tool: string, completions: readonly Completion[]): string {
-  const lines = completions.flatMap((each) => {
-    const when = fishCondition(each, completions);
-    const commands = each.commands.map(({ name, description }) => `-f -a ${name} -d ${quoted(description)}`);
-    const values = each.arguments.map((value) => `-f -a ${value}`);
-    const flags = each.flags.map(
-      ({ name, description, takesValue }) => `-l ${name.slice(2)}${takesValue ? " -r" : ""} -d ${quoted(description)}`,
+  const lines = completions.flatMap((completion) => {
+    const condition = fishCondition(completion, completions);
+    const commands = completion.commands.map(({ name, description }) => `-f -a ${name} -d ${singleQuote(description)}`);
+    const values = completion.arguments.map((value) => `-f -a ${value}`);
+    const flags = completion.flags.map(
+      ({ name, description, takesValue }) =>
+        `-l ${name.slice(2)}${takesValue ? " -r" : ""} -d ${singleQuote(description)}`,
     );
-    return [...commands, ...values, ...flags].map((rest) => `complete -c ${tool} -n ${quoted(when)} ${rest}`);
+    return [...commands, ...values, ...flags].map((rest) => `complete -c ${tool} -n ${singleQuote(condition)} ${rest}`);
   });
   return `# fish completion for ${tool}\n${lines.join("\n")}\n`;
 }
 
 /** After its own names, and before those of a command below it. */
 function fishCondition({ path, commands }: Completion, all: readonly Completion[]): string {
-  const above = path.map((name) => `__fish_seen_subcommand_from ${name}`);
-  const below = commands.map(({ name }) => name);
-  const isLeaf = below.length === 0 || !all.some((each) => each.path.length > path.length);
-  const conditions = [...above, ...(isLeaf ? [] : [`not __fish_seen_subcommand_from ${below.join(" ")}`])];
+  const ancestorConditions = path.map((name) => `__fish_seen_subcommand_from ${name}`);
+  const subcommands = commands.map(({ name }) => name);
+  const isLeaf = subcommands.length === 0 || !all.some((completion) => completion.path.length > path.length);
+  const conditions = [
+    ...ancestorConditions,
+    ...(isLeaf ? [] : [`not __fish_seen_subcommand_from ${subcommands.join(" ")}`]),
+  ];
   return conditions.join("; and ");
 }
 
 /** For PowerShell. */
 export function powershellCompletion(tool: string, completions: readonly Completion[]): string {
   const cases = completions.map(
-    (each) => `    ${quoted(pathText(each.path))} = @(${wordsOf(each).map(quoted).join(", ")})`,
+    (completion) =>
+      `    ${singleQuote(pathText(completion.path))} = @(${candidateWords(completion).map(singleQuote).join(", ")})`,
   );
   return `# powershell completion for ${tool}
 Register-ArgumentCompleter -Native -CommandName ${tool} -ScriptBlock {
@@ -84,11 +91,11 @@ function pathText(path: readonly string[]): string {
   return path.map((name) => ` ${name}`).join("");
 }
 
-function wordsOf({ commands, flags, arguments: values }: Completion): readonly string[] {
+function candidateWords({ commands, flags, arguments: values }: Completion): readonly string[] {
   return [...commands.map(({ name }) => name), ...values, ...flags.map(({ name }) => name)];
 }
 
 /** All three shells take single quotes around a text; ours hold none that would end them. */
-function quoted(text: string): string {
+function singleQuote(text: string): string {
   return `'${text.replaceAll("'", "")}'`;
 }

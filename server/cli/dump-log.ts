@@ -23,9 +23,9 @@ export async function dumpLog(walFolder: string, format: DumpFormat): Promise<vo
   const output = new StandardOutput();
   const printer = format === "text" ? textPrinter(output) : requestPrinter(output);
   try {
-    let after: Index = 0;
+    let lastPrinted: Index = 0;
     for (let attempt = 1; ; attempt++) {
-      const entries = new CommittedEntries(printer, after);
+      const entries = new CommittedEntries(printer, lastPrinted);
       try {
         await readWal(nodeDisk, walFolder, entries.visit);
         const lost = entries.finish();
@@ -37,9 +37,9 @@ export async function dumpLog(walFolder: string, format: DumpFormat): Promise<vo
         for (const entry of entries.uncommitted) printer.uncommitted(entry);
         return;
       } catch (error) {
-        const mayPass = error instanceof WalError || (error instanceof DiskError && after > 0);
-        if (!mayPass || attempt === MAX_ATTEMPTS) throw error;
-        after = entries.handedOn;
+        const mayBeTransient = error instanceof WalError || (error instanceof DiskError && lastPrinted > 0);
+        if (!mayBeTransient || attempt === MAX_ATTEMPTS) throw error;
+        lastPrinted = entries.deliveredIndex;
         await pause(RETRY_PAUSE_MS);
       }
     }
@@ -59,9 +59,9 @@ function requestPrinter(output: StandardOutput): Printer {
   return {
     entry: ({ type, data }) => {
       if (type !== EntryType.Normal || data === undefined || data.length === 0) return;
-      const head = new WireWriter(new Uint8Array(varintSize(data.length)));
-      head.varint(data.length);
-      output.write(head.buffer);
+      const lengthPrefix = new WireWriter(new Uint8Array(varintSize(data.length)));
+      lengthPrefix.varint(data.length);
+      output.write(lengthPrefix.buffer);
       output.write(data);
     },
     gap: (from, to) => {
@@ -75,13 +75,13 @@ function requestPrinter(output: StandardOutput): Printer {
 }
 
 function textPrinter(output: StandardOutput): Printer {
-  const line = (entry: Entry, mark: string): void => {
+  const printLine = (entry: Entry, suffix: string): void => {
     const { type, json } = describeEntry(entry);
-    output.write(Buffer.from(`${entry.index}\t${entry.term}\t${type}${mark}\t${json}\n`));
+    output.write(Buffer.from(`${entry.index}\t${entry.term}\t${type}${suffix}\t${json}\n`));
   };
   return {
-    entry: (entry) => line(entry, ""),
+    entry: (entry) => printLine(entry, ""),
     gap: (from, to) => output.write(Buffer.from(`${from}-${to}\t-\tsnapshot\t{}\n`)),
-    uncommitted: (entry) => line(entry, " (uncommitted)"),
+    uncommitted: (entry) => printLine(entry, " (uncommitted)"),
   };
 }

@@ -19,14 +19,18 @@ export function describeEntry(entry: Entry): { readonly type: string; readonly j
       return describeRequest(entry.data);
     case EntryType.ConfChange: {
       const { id, type, nodeId, context } = decodeConfChange(entry.data);
-      const change = { id: hexId(id), change: changeName(type), node: hexId(nodeId), context: json(context) };
+      const change = { id: hexId(id), change: changeName(type), node: hexId(nodeId), context: contextToJson(context) };
       return { type: "conf-change", json: JSON.stringify(change) };
     }
     case EntryType.ConfChangeV2: {
       const change = decodeConfChangeV2(entry.data);
       const { transition, changes, context } = change;
-      const text = { phase: phase(change), transition: transitionName(transition), changes: changes.map(single) };
-      return { type: "conf-change-v2", json: JSON.stringify({ ...text, context: json(context) }) };
+      const summary = {
+        phase: changePhase(change),
+        transition: transitionName(transition),
+        changes: changes.map(describeChange),
+      };
+      return { type: "conf-change-v2", json: JSON.stringify({ ...summary, context: contextToJson(context) }) };
     }
     default:
       return unreachable(entry.type);
@@ -36,15 +40,15 @@ export function describeEntry(entry: Entry): { readonly type: string; readonly j
 function describeRequest(data: Uint8Array | undefined): { readonly type: string; readonly json: string } {
   // What a new leader begins its term with.
   if (data === undefined || data.length === 0) return { type: "empty", json: "{}" };
-  return { type: "request", json: JSON.stringify(decodeEntryRequest(data), plain) };
+  return { type: "request", json: JSON.stringify(decodeEntryRequest(data), jsonReplacer) };
 }
 
 /** Messages without what protobuf leaves out, byte strings as text where they are text. */
-function plain(key: string, value: unknown): unknown {
+function jsonReplacer(key: string, value: unknown): unknown {
   if (key === "$typeName" || key === "$unknown") return undefined;
-  if (value instanceof Uint8Array) return value.length === 0 ? undefined : bytesText(value);
+  if (value instanceof Uint8Array) return value.length === 0 ? undefined : bytesToJson(value);
   if (typeof value === "bigint") return value === 0n ? undefined : value.toString();
-  if (isOneof(value)) return oneofText(value);
+  if (isOneof(value)) return oneofToJson(value);
   if (Array.isArray(value)) return value.length === 0 ? undefined : value;
   return value === "" || value === 0 || value === false ? undefined : value;
 }
@@ -55,7 +59,7 @@ interface Oneof {
 }
 
 /** A chosen field is told even if it is zero. */
-function oneofText({ case: name, value }: Oneof): unknown {
+function oneofToJson({ case: name, value }: Oneof): unknown {
   if (name === undefined) return undefined;
   return { [name]: typeof value === "bigint" ? value.toString() : value };
 }
@@ -64,19 +68,19 @@ function isOneof(value: unknown): value is Oneof {
   return typeof value === "object" && value !== null && "case" in value;
 }
 
-function bytesText(bytes: Uint8Array): unknown {
+function bytesToJson(bytes: Uint8Array): unknown {
   const text = utf8Text(bytes);
   if (text !== undefined && !/\p{Cc}/u.test(text)) return text;
   return { base64: Buffer.from(bytes).toString("base64") };
 }
 
 /** Which step of a membership change an entry is; two steps make a joint one. */
-function phase({ transition, changes }: ConfChangeV2): string {
+function changePhase({ transition, changes }: ConfChangeV2): string {
   if (changes.length === 0) return "leave-joint";
   return transition === ConfChangeTransition.Auto && changes.length === 1 ? "simple" : "enter-joint";
 }
 
-function single({ type, nodeId }: ConfChangeSingle): unknown {
+function describeChange({ type, nodeId }: ConfChangeSingle): unknown {
   return { change: changeName(type), node: hexId(nodeId) };
 }
 
@@ -100,6 +104,6 @@ function transitionName(transition: ConfChangeTransition): string {
 }
 
 /** The context of a change is JSON itself, whose ids are beyond what JavaScript's numbers hold: shown as it is. */
-function json(context: Uint8Array | undefined): unknown {
-  return context === undefined || context.length === 0 ? undefined : bytesText(context);
+function contextToJson(context: Uint8Array | undefined): unknown {
+  return context === undefined || context.length === 0 ? undefined : bytesToJson(context);
 }

@@ -1,15 +1,15 @@
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
-import { rawArguments, textRefusal } from "./raw-arguments.ts";
+import { rawArguments, validateUtf8Arguments } from "./raw-arguments.ts";
 
 void main(process.argv.slice(2));
 
 /** The executable `etcd`: only what the command needs is loaded, for a gateway is small and a member is not. */
 async function main(args: readonly string[]): Promise<void> {
   const [command, ...rest] = args;
-  const refusal = textRefusal(rawArguments(args), "ETCD_");
-  if (refusal !== undefined) {
-    process.stderr.write(`Error: ${refusal}\n`);
+  const problem = validateUtf8Arguments(rawArguments(args), "ETCD_");
+  if (problem !== undefined) {
+    process.stderr.write(`Error: ${problem}\n`);
     process.exitCode = 2;
   } else if (command === "gateway") {
     const { gatewayMain } = await import("./gateway-command.ts");

@@ -8,7 +8,7 @@ import { jsonLogger } from "../observability/json-logger.ts";
 import { standardStream } from "../observability/standard-stream.ts";
 import type { Logger } from "../ports/logger.ts";
 import { CommandError } from "./command-error.ts";
-import { memberLog } from "./member-log.ts";
+import { createMemberLogger } from "./member-log.ts";
 import { serve } from "../main/serve.ts";
 
 /** The `etcd` command: etcd's flags, etcd's exit codes. */
@@ -26,11 +26,11 @@ export async function etcdMain(args: readonly string[]): Promise<void> {
       );
       return;
     case "refused":
-      refuse(loaded.message, loaded.exitCode);
+      reportStartupError(loaded.message, loaded.exitCode);
       return;
     case "run": {
       const { config, warnings } = loaded;
-      const logger = logOf(config);
+      const logger = tryCreateLogger(config);
       if (!logger) return;
       for (const { message, fields } of warnings) logger.warn(message, fields);
       await serve(config, logger);
@@ -39,18 +39,18 @@ export async function etcdMain(args: readonly string[]): Promise<void> {
 }
 
 /** The log; undefined if it cannot be written, which has been said. */
-function logOf(config: Config): Logger | undefined {
+function tryCreateLogger(config: Config): Logger | undefined {
   try {
-    return memberLog(config);
+    return createMemberLogger(config);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    refuse(error.message, 1);
+    reportStartupError(error.message, 1);
     return undefined;
   }
 }
 
 /** A usage error is told to a person, a configuration that cannot be right to the log. */
-function refuse(message: string, exitCode: number): void {
+function reportStartupError(message: string, exitCode: number): void {
   if (exitCode === 2) process.stderr.write(`${message}\n${USAGE}`);
   else jsonLogger(standardStream("stderr"), "info").error("failed to verify flags", { error: message });
   process.exitCode = exitCode;

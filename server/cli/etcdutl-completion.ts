@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { exactlyOne } from "./cobra-arguments.ts";
+import { requireOneArgument } from "./cobra-arguments.ts";
 import { CommandError } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
 import {
@@ -32,19 +32,19 @@ export function addCompletionCommand(program: Command): void {
   etcdutl completion powershell | Out-String | Invoke-Expression         # the current PowerShell session`,
     )
     .action((_shell: unknown, _flags: unknown, command: Command) => {
-      const shell = exactlyOne(command.args);
+      const shell = requireOneArgument(command.args);
       const script = Object.hasOwn(SHELLS, shell) ? SHELLS[shell] : undefined;
       if (script === undefined)
         throw new CommandError(`invalid argument ${JSON.stringify(shell)} for "etcdutl completion"`);
-      process.stdout.write(script(program.name(), completionsOf(program, [])));
+      process.stdout.write(script(program.name(), collectCompletions(program, [])));
     });
 }
 
 /** What may follow the tool's name and each of its commands. */
-export function completionsOf(command: Command, path: readonly string[]): readonly Completion[] {
-  const here: Completion = {
+export function collectCompletions(command: Command, path: readonly string[]): readonly Completion[] {
+  const current: Completion = {
     path,
-    commands: command.commands.map((below) => ({ name: below.name(), description: below.description() })),
+    commands: command.commands.map((child) => ({ name: child.name(), description: child.description() })),
     flags: [
       ...command.options.map(({ long, description, required }) => ({
         name: long ?? "",
@@ -55,5 +55,5 @@ export function completionsOf(command: Command, path: readonly string[]): readon
     ],
     arguments: command.name() === "completion" ? Object.keys(SHELLS) : [],
   };
-  return [here, ...command.commands.flatMap((below) => completionsOf(below, [...path, below.name()]))];
+  return [current, ...command.commands.flatMap((child) => collectCompletions(child, [...path, child.name()]))];
 }

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { ALL_BUCKETS, bucketKey, PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
 import { requireFlags } from "./cobra-arguments.ts";
-import { CommandError, explain } from "./command-error.ts";
+import { CommandError, explainError } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
 import { lockWaitMs } from "./lock-wait.ts";
 import { withStoppedMember } from "./stopped-member.ts";
@@ -24,7 +24,7 @@ data. Keys, revisions and hashes do not change. To defragment a running member, 
       try {
         await defragment(dataDir, waitMs);
       } catch (error) {
-        const explained = explain(error);
+        const explained = explainError(error);
         if (explained === undefined) throw error;
         const line = `Failed to defragment etcd data[${dataDir}] (${explained.line})`;
         throw new CommandError(line, explained.exitCode, { cause: error });
@@ -33,8 +33,8 @@ data. Keys, revisions and hashes do not change. To defragment a running member, 
 }
 
 async function defragment(dataDir: string, waitMs: number): Promise<void> {
-  const instead = 'stop the member, or defragment it online with "etcdctl defrag"';
-  await withStoppedMember(dataDir, { waitMs, instead }, async ({ folder, store }) => {
+  const advice = 'stop the member, or defragment it online with "etcdctl defrag"';
+  await withStoppedMember(dataDir, { waitMs, advice }, async ({ folder, store }) => {
     const startMs = performance.now();
     const before = await store.sizeOnDisk();
     toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": before });

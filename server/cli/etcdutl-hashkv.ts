@@ -1,12 +1,12 @@
 import type { Command } from "commander";
 import type { Revision } from "../base/ids.ts";
 import type { HashKvResult } from "../mvcc/hash.ts";
-import { exactlyOne } from "./cobra-arguments.ts";
+import { requireOneArgument } from "./cobra-arguments.ts";
 import { CommandError } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
 import { hashKvOfFile } from "./hash-kv-of-file.ts";
 import { lockWaitMs } from "./lock-wait.ts";
-import { resultPrinter, type Result } from "./result-printer.ts";
+import { resultPrinter, type PrintableResult } from "./result-printer.ts";
 
 /** `etcdutl hashkv`: the hash by which members are compared, of a file. */
 export function addHashKvCommand(program: Command): void {
@@ -25,14 +25,14 @@ member applies at its next start.`,
     )
     .action(async (_file: unknown, flags: { readonly rev: string }, command: Command) => {
       const revision = parseRevision(flags.rev);
-      const file = exactlyOne(command.args);
+      const file = requireOneArgument(command.args);
       const format: { writeOut: string } = command.optsWithGlobals();
       const print = resultPrinter(format.writeOut);
       process.stdout.write(print(hashResult(await hashKvOfFile(file, revision, lockWaitMs(command)))));
     });
 }
 
-function hashResult({ hash, revision, compactRevision }: HashKvResult): Result {
+function hashResult({ hash, revision, compactRevision }: HashKvResult): PrintableResult {
   return {
     json: { hash, hashRevision: revision, compactRevision },
     fields: [

@@ -1,12 +1,12 @@
 import type { Command } from "commander";
-import { STORAGE_VERSION_SINCE, isBefore, minorText, type MinorVersion } from "../base/minor-version.ts";
+import { STORAGE_VERSION_SINCE, isBefore, formatMinorVersion, type MinorVersion } from "../base/minor-version.ts";
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
 import { lockWaitMs } from "./lock-wait.ts";
 import { migrateStorageVersion } from "./migrate-storage-version.ts";
 
-const OLDEST: MinorVersion = { major: 3, minor: 5 };
+const OLDEST_TARGET: MinorVersion = { major: 3, minor: 5 };
 
 interface MigrateFlags {
   readonly dataDir?: string;
@@ -24,7 +24,7 @@ export function addMigrateCommand(program: Command): void {
     .addHelpText(
       "after",
       `
-The storage version records which etcd release can read a snapshot. etcd ${minorText(STORAGE_VERSION_SINCE)} and later store it, and a snapshot without it
+The storage version records which etcd release can read a snapshot. etcd ${formatMinorVersion(STORAGE_VERSION_SINCE)} and later store it, and a snapshot without it
 belongs to 3.5. The command changes only this value, because the releases' data does not differ otherwise. Snapshots that
 the member saves afterwards have the target version.
 
@@ -48,7 +48,8 @@ function parseTarget(text: string): MinorVersion {
     return Number(part);
   });
   const target = { major, minor };
-  if (isBefore(target, OLDEST)) fail(`target version "${minorText(target)}" not supported. Minimal "3.5"`);
+  if (isBefore(target, OLDEST_TARGET))
+    fail(`target version "${formatMinorVersion(target)}" not supported. Minimal "3.5"`);
   return target;
 }
 

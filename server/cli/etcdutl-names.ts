@@ -4,26 +4,26 @@ import type { Command } from "commander";
 const VALUE_FLAGS = new Set(["-w", "--write-out", "--timeout"]);
 
 /** What etcd's tools take for a command: `help x` for `x --help`, and a beginning of a name that only one has. */
-export function withWholeNames(program: Command, args: readonly string[]): readonly string[] {
+export function expandCommandNames(program: Command, args: readonly string[]): readonly string[] {
   const words = [...args];
   let parent: Command | undefined = program;
-  for (let at = 0; at < words.length && parent !== undefined; at++) {
-    const word: string = words[at] ?? "";
-    if (VALUE_FLAGS.has(word)) at++;
+  for (let index = 0; index < words.length && parent !== undefined; index++) {
+    const word: string = words[index] ?? "";
+    if (VALUE_FLAGS.has(word)) index++;
     if (word.startsWith("-")) continue;
     if (parent === program && word === "help") {
-      words.splice(at--, 1);
+      words.splice(index--, 1);
       words.push("--help");
       continue;
     }
-    parent = commandOf(parent, word);
-    if (parent !== undefined) words[at] = parent.name();
+    parent = findSubcommand(parent, word);
+    if (parent !== undefined) words[index] = parent.name();
   }
   return words;
 }
 
-function commandOf({ commands }: Command, word: string): Command | undefined {
+function findSubcommand({ commands }: Command, word: string): Command | undefined {
   const exact = commands.find((command) => command.name() === word);
-  const begins = commands.filter((command) => command.name().startsWith(word));
-  return exact ?? (begins.length === 1 ? begins[0] : undefined);
+  const prefixMatches = commands.filter((command) => command.name().startsWith(word));
+  return exact ?? (prefixMatches.length === 1 ? prefixMatches[0] : undefined);
 }

@@ -3,7 +3,7 @@ import { parseInitialCluster } from "../config/initial-cluster.ts";
 import type { Parsed } from "../config/parsed.ts";
 import { parseServerUrls } from "../config/server-url.ts";
 import { verifyBootstrap } from "../config/verify-bootstrap.ts";
-import { addressOf } from "../host/address-of.ts";
+import { resolveAddress } from "../host/address-of.ts";
 import { cryptoRandom } from "../host/crypto-random.ts";
 import { openLeveldownStore } from "../host/leveldb/leveldown-store.ts";
 import { nodeClock } from "../host/node-clock.ts";
@@ -85,7 +85,7 @@ that the old cluster reached, and the old watches fail with "compacted", so that
     });
 }
 
-const STORE_ALONE =
+const STORE_ONLY_WARNING =
   "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are only in " +
   "its write-ahead log. If the log still exists, start a copy of the data directory with --force-new-cluster " +
   "where it cannot reach other members, and save a snapshot of that copy";
@@ -101,21 +101,21 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   const folder = dataFolder(dataDir, flags.walDir || undefined);
   const hasOwnWalFolder = flags.walDir !== "";
   await checkRestoreTarget(nodeDisk, folder, hasOwnWalFolder);
-  const about = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
-  toolLog("info", "restoring snapshot", about);
-  const places = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasOwnWalFolder };
-  const target = { ...places, cluster, bumpRevision };
+  const logFields = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
+  toolLog("info", "restoring snapshot", logFields);
+  const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasOwnWalFolder };
+  const target = { ...storage, cluster, bumpRevision };
   if (await isFolder(file)) {
-    const instead = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
-    await withStoppedMember(file, { waitMs, instead }, ({ store }) => restoreStore(target, store, file));
-    toolLog("warn", STORE_ALONE, { path: file });
+    const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
+    await withStoppedMember(file, { waitMs, advice }, ({ store }) => restoreStore(target, store, file));
+    toolLog("warn", STORE_ONLY_WARNING, { path: file });
   } else {
     // So that the reason is said in etcd's words: it looks for the hash before it looks at anything else.
-    if ((await sizeOf(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
+    if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
     await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false });
   }
-  tellMembers(cluster);
-  toolLog("info", "restored snapshot", about);
+  logMembers(cluster);
+  toolLog("info", "restored snapshot", logFields);
 }
 
 async function openLoggedStore(folder: string): Promise<Store> {
@@ -127,7 +127,7 @@ async function openLoggedStore(folder: string): Promise<Store> {
 }
 
 /** Who the cluster's members are now, as etcd tells it. */
-function tellMembers(cluster: InitialCluster): void {
+function logMembers(cluster: InitialCluster): void {
   const { clusterId, peers } = newClusterIdentity(cluster);
   for (const { id, peerUrls, isLearner } of peers) {
     toolLog("info", "added member", {
@@ -141,12 +141,12 @@ function tellMembers(cluster: InitialCluster): void {
 }
 
 async function initialCluster(flags: RestoreFlags): Promise<InitialCluster> {
-  const initialAdvertisePeerUrls = accept(parseServerUrls(flags.initialAdvertisePeerUrls));
-  const members = accept(parseInitialCluster(flags.initialCluster));
+  const initialAdvertisePeerUrls = unwrapParsed(parseServerUrls(flags.initialAdvertisePeerUrls));
+  const members = unwrapParsed(parseInitialCluster(flags.initialCluster));
   const config = { name: flags.name, initialCluster: members, initialAdvertisePeerUrls };
-  const sameUrls = sameUrlsByAddress({ addressOf, clock: nodeClock, logger: toolLogger });
-  const refusal = await verifyBootstrap({ ...config, initialClusterState: "new" }, sameUrls);
-  if (refusal !== undefined) throw new CommandError(refusal);
+  const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock: nodeClock, logger: toolLogger });
+  const problem = await verifyBootstrap({ ...config, initialClusterState: "new" }, sameUrls);
+  if (problem !== undefined) throw new CommandError(problem);
   return {
     selfName: flags.name,
     token: flags.initialClusterToken,
@@ -154,12 +154,12 @@ async function initialCluster(flags: RestoreFlags): Promise<InitialCluster> {
   };
 }
 
-function accept<T>(parsed: Parsed<T>): T {
+function unwrapParsed<T>(parsed: Parsed<T>): T {
   if (parsed.ok) return parsed.value;
   throw new CommandError(parsed.reason);
 }
 
-async function sizeOf(path: string): Promise<number> {
+async function fileSize(path: string): Promise<number> {
   const file = await nodeDisk.open(path, "read");
   try {
     return await file.size();

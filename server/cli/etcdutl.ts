@@ -5,13 +5,13 @@ import { nodeDisk } from "../host/disk/node-disk.ts";
 import { BboltReader } from "../snapshot/bbolt-reader.ts";
 import { snapshotStatus } from "../snapshot/snapshot-file.ts";
 import { CommandError } from "./command-error.ts";
-import { onlyArgument, requireText, runTool, subcommand, toolCommand, withPlainSwitches } from "./command-line.ts";
+import { onlyArgument, requireUtf8, runTool, subcommand, toolCommand, normalizeBooleanFlags } from "./command-line.ts";
 import { rawArguments } from "./raw-arguments.ts";
 import { addCompletionCommand } from "./etcdutl-completion.ts";
 import { addDefragCommand } from "./etcdutl-defrag.ts";
 import { addHashKvCommand } from "./etcdutl-hashkv.ts";
 import { addMigrateCommand } from "./etcdutl-migrate.ts";
-import { withWholeNames } from "./etcdutl-names.ts";
+import { expandCommandNames } from "./etcdutl-names.ts";
 import { addRestoreCommand } from "./etcdutl-restore.ts";
 import { resultPrinter } from "./result-printer.ts";
 import { statusResult } from "./snapshot-status-output.ts";
@@ -20,8 +20,8 @@ const SWITCHES = ["skip-hash-check", "mark-compacted", "force"];
 
 /** The `etcdutl` command: etcd's tool for snapshot files, over Kvorum's data dirs. */
 export async function etcdutlMain(args: readonly string[]): Promise<void> {
-  const program = etcdutlCommand().hook("preAction", () => requireText(rawArguments(args), "ETCD_"));
-  await runTool(program, withPlainSwitches(withWholeNames(program, args), SWITCHES));
+  const program = etcdutlCommand().hook("preAction", () => requireUtf8(rawArguments(args), "ETCD_"));
+  await runTool(program, normalizeBooleanFlags(expandCommandNames(program, args), SWITCHES));
 }
 
 /** All of its commands. */

@@ -2,7 +2,7 @@ import { tlsVersion } from "../config/tls-version.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 
 /** Why the flags of `etcd grpc-proxy start` cannot go together, in etcd's words; undefined: they can. */
-export function grpcProxyRefusal(flags: FlagValues): string | undefined {
+export function validateGrpcProxyFlags(flags: FlagValues): string | undefined {
   const prefix = flags.text("resolver-prefix");
   const ttl = flags.number("resolver-ttl");
   const advertised = flags.text("advertise-client-url");
@@ -12,10 +12,10 @@ export function grpcProxyRefusal(flags: FlagValues): string | undefined {
   if (flags.isSet("auto-tls") && flags.number("self-signed-cert-validity") === 0) {
     return "selfSignedCertValidity is invalid,it should be greater than 0";
   }
-  return tlsRefusal(flags);
+  return validateTlsFlags(flags);
 }
 
-function tlsRefusal(flags: FlagValues): string | undefined {
+function validateTlsFlags(flags: FlagValues): string | undefined {
   for (const name of ["tls-min-version", "tls-max-version"]) {
     const version = flags.text(name);
     if (version !== "" && tlsVersion(version) === undefined) {

@@ -18,13 +18,13 @@ import { Upstream } from "../proxy/upstream.ts";
 import type { UpstreamTls } from "../proxy/upstream-channel.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { handleFailures } from "../main/fatal.ts";
-import { discovered } from "./gateway-command.ts";
-import { grpcProxyRefusal } from "./grpc-proxy-checks.ts";
+import { discoverSrvEndpoints } from "./gateway-command.ts";
+import { validateGrpcProxyFlags } from "./grpc-proxy-checks.ts";
 import { GRPC_PROXY } from "./grpc-proxy-options.ts";
 import { bindClients, bindMetrics } from "./grpc-proxy-port.ts";
 import { proxyClientTls, proxyServerTls } from "./grpc-proxy-tls.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
-import { proxyMain, ProxyRefusal } from "./proxy-main.ts";
+import { proxyMain, ProxyStartupError } from "./proxy-main.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 
 /** What grpc-go's servers take at most, which etcd leaves as it is. */
@@ -36,8 +36,8 @@ export async function grpcProxyMain(args: readonly string[]): Promise<void> {
 }
 
 async function start(flags: FlagValues): Promise<void> {
-  const refusal = grpcProxyRefusal(flags);
-  if (refusal !== undefined) throw new ProxyRefusal(refusal);
+  const problem = validateGrpcProxyFlags(flags);
+  if (problem !== undefined) throw new ProxyStartupError(problem);
   const level = flags.isSet("debug") ? "debug" : "info";
   const logger = jsonLogger(standardStream("stderr"), level, "kvorum/grpc-proxy");
   const { guard } = handleFailures(logger);
@@ -47,13 +47,13 @@ async function start(flags: FlagValues): Promise<void> {
   const port = await bindClients(address, serverTls?.server, { logger, guard });
   logger.info("listening for gRPC proxy client requests", { address });
   const tls = proxyClientTls(flags, logger);
-  const upstream = await upstreamOf(flags, tls, logger);
+  const upstream = await createUpstream(flags, tls, logger);
   const metrics = prometheusMetrics();
   observeEventLoopDelay(metrics);
   registerBugMetrics(guard, metrics);
-  const proxy = await proxyOf(flags, upstream, { logger, metrics });
-  const grpc = grpcServer(flags, proxy.methods, { logger, metrics, guard });
-  const self = selfOf(flags, serverTls?.self);
+  const proxy = await createProxy(flags, upstream, { logger, metrics });
+  const grpc = createGrpcServer(flags, proxy.methods, { logger, metrics, guard });
+  const self = createSelfConnection(flags, serverTls?.self);
   const http = proxyHttp(httpSources({ upstream, tls, self, metrics, logger }));
   port.serve({ grpc, http });
   const metricsAddress = flags.text("metrics-addr");
@@ -71,10 +71,10 @@ async function start(flags: FlagValues): Promise<void> {
   await notifyReady(logger);
 }
 
-async function upstreamOf(flags: FlagValues, tls: UpstreamTls | undefined, logger: Logger): Promise<Upstream> {
-  const found = await discovered(flags, logger, "cacert");
+async function createUpstream(flags: FlagValues, tls: UpstreamTls | undefined, logger: Logger): Promise<Upstream> {
+  const found = await discoverSrvEndpoints(flags, logger, "cacert");
   const endpoints = found.length > 0 ? found.map(({ url }) => url) : flags.list("endpoints");
-  if (endpoints.length === 0) throw new ProxyRefusal("etcdclient: no available endpoints");
+  if (endpoints.length === 0) throw new ProxyStartupError("etcdclient: no available endpoints");
   const upstream = new Upstream(endpoints, {
     tls,
     // As in etcd, what is not above zero leaves the limit out.
@@ -89,19 +89,19 @@ async function upstreamOf(flags: FlagValues, tls: UpstreamTls | undefined, logge
   return upstream;
 }
 
-interface ServerParts {
+interface ServerDependencies {
   readonly logger: Logger;
   readonly metrics: ScrapableMetrics;
   readonly guard: ClientGuard;
 }
 
-function proxyOf(
+function createProxy(
   flags: FlagValues,
   upstream: Upstream,
-  { logger, metrics }: Pick<ServerParts, "logger" | "metrics">,
+  { logger, metrics }: Pick<ServerDependencies, "logger" | "metrics">,
 ): Promise<GrpcProxy> {
-  const advertised = flags.given("advertise-client-url");
-  const prefix = flags.given("resolver-prefix");
+  const advertised = flags.optionalText("advertise-client-url");
+  const prefix = flags.optionalText("resolver-prefix");
   return grpcProxy({
     upstream,
     logger,
@@ -114,10 +114,10 @@ function proxyOf(
   });
 }
 
-function grpcServer(
+function createGrpcServer(
   flags: FlagValues,
   methods: readonly BoundMethod[],
-  { logger, metrics, guard }: ServerParts,
+  { logger, metrics, guard }: ServerDependencies,
 ): GrpcServer {
   const calls = callMetrics(metrics, methods, { isExtensive: false });
   const isLogging = flags.isSet("experimental-enable-grpc-logging");
@@ -147,19 +147,19 @@ function logCall(logger: Logger, { service, name, kind }: BoundMethod, code: num
 }
 
 /** A connection to itself, for its health as clients would find it. */
-function selfOf(flags: FlagValues, tls: UpstreamTls | undefined): Upstream | undefined {
-  const advertised = flags.given("advertise-client-url");
+function createSelfConnection(flags: FlagValues, tls: UpstreamTls | undefined): Upstream | undefined {
+  const advertised = flags.optionalText("advertise-client-url");
   return advertised === undefined ? undefined : new Upstream([advertised], { tls });
 }
 
-function httpSources(parts: {
+function httpSources(components: {
   readonly upstream: Upstream;
   readonly tls: UpstreamTls | undefined;
   readonly self: Upstream | undefined;
   readonly metrics: ScrapableMetrics;
   readonly logger: Logger;
 }): ProxyHttpSources {
-  const { upstream, tls, self, metrics, logger } = parts;
+  const { upstream, tls, self, metrics, logger } = components;
   return {
     logger,
     health: () => readHealth(upstream),

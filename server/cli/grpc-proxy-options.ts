@@ -2,31 +2,36 @@ import type { Option } from "../config/option.ts";
 import { DISCOVERY_OPTIONS, LISTEN_ADDRESS } from "./gateway-options.ts";
 import type { ProxyCommand } from "./proxy-arguments.ts";
 
-function text(name: string, help: string, value = ""): Option {
-  return { name, kind: "string", default: value, help, status: "works" };
+function stringOption(name: string, help: string, defaultValue = ""): Option {
+  return { name, kind: "string", default: defaultValue, help, status: "works" };
 }
 
-function flag(name: string, help: string, status: Option["status"] = "works"): Option {
+function boolOption(name: string, help: string, status: Option["status"] = "works"): Option {
   return { name, kind: "bool", default: "false", help, status };
 }
 
-function duration(name: string, value: string, defaultShown: string, help: string): Option {
-  return { name, kind: "duration", default: value, defaultShown, help, status: "works" };
+function durationOption(name: string, defaultValue: string, defaultShown: string, help: string): Option {
+  return { name, kind: "duration", default: defaultValue, defaultShown, help, status: "works" };
 }
 
 /** How the proxy meets the cluster. */
-const CLUSTER: readonly Option[] = [
-  text("discovery-srv", "domain name to query for SRV records describing cluster endpoints"),
+const UPSTREAM_OPTIONS: readonly Option[] = [
+  stringOption("discovery-srv", "domain name to query for SRV records describing cluster endpoints"),
   ...DISCOVERY_OPTIONS,
-  duration("endpoints-auto-sync-interval", "0", "0s", "etcd endpoints auto sync interval (disabled by default)"),
-  duration("dial-keepalive-time", "0", "0s", "keepalive time for client(grpc-proxy) connections (default 0, disable)."),
-  duration(
+  durationOption("endpoints-auto-sync-interval", "0", "0s", "etcd endpoints auto sync interval (disabled by default)"),
+  durationOption(
+    "dial-keepalive-time",
+    "0",
+    "0s",
+    "keepalive time for client(grpc-proxy) connections (default 0, disable).",
+  ),
+  durationOption(
     "dial-keepalive-timeout",
     "20s",
     "20s",
     "keepalive timeout for client(grpc-proxy) connections (default 20s).",
   ),
-  flag("permit-without-stream", "Enable client(grpc-proxy) to send keepalive pings even with no active RPCs."),
+  boolOption("permit-without-stream", "Enable client(grpc-proxy) to send keepalive pings even with no active RPCs."),
   {
     name: "max-send-bytes",
     kind: "int",
@@ -41,33 +46,33 @@ const CLUSTER: readonly Option[] = [
     help: "message receive limits in bytes (default value is math.MaxInt32)",
     status: "works",
   },
-  text("cert", "identify secure connections with etcd servers using this TLS certificate file"),
-  text("key", "identify secure connections with etcd servers using this TLS key file"),
-  text("cacert", "verify certificates of TLS-enabled secure etcd servers using this CA bundle"),
-  flag(
+  stringOption("cert", "identify secure connections with etcd servers using this TLS certificate file"),
+  stringOption("key", "identify secure connections with etcd servers using this TLS key file"),
+  stringOption("cacert", "verify certificates of TLS-enabled secure etcd servers using this CA bundle"),
+  boolOption(
     "insecure-skip-tls-verify",
     "skip authentication of etcd server TLS certificates (CAUTION: this option should be enabled only for testing purposes)",
   ),
 ];
 
 /** How clients meet the proxy. */
-const CLIENTS: readonly Option[] = [
+const LISTENER_OPTIONS: readonly Option[] = [
   LISTEN_ADDRESS,
-  text("metrics-addr", "listen for endpoint /metrics requests on an additional interface"),
-  text("data-dir", "Data directory for persistent data", "default.proxy"),
-  duration(
+  stringOption("metrics-addr", "listen for endpoint /metrics requests on an additional interface"),
+  stringOption("data-dir", "Data directory for persistent data", "default.proxy"),
+  durationOption(
     "grpc-keepalive-min-time",
     "5s",
     "5s",
     "Minimum interval duration that a client should wait before pinging proxy.",
   ),
-  duration(
+  durationOption(
     "grpc-keepalive-interval",
     "2h",
     "2h0m0s",
     "Frequency duration of server-to-client ping to check if a connection is alive (0 to disable).",
   ),
-  duration(
+  durationOption(
     "grpc-keepalive-timeout",
     "20s",
     "20s",
@@ -80,9 +85,9 @@ const CLIENTS: readonly Option[] = [
     help: "Maximum concurrent streams that each client can open at a time.",
     status: "works",
   },
-  text("cert-file", "identify secure connections to the proxy using this TLS certificate file"),
-  text("key-file", "identify secure connections to the proxy using this TLS key file"),
-  text("trusted-ca-file", "verify certificates of TLS-enabled secure proxy using this CA bundle"),
+  stringOption("cert-file", "identify secure connections to the proxy using this TLS certificate file"),
+  stringOption("key-file", "identify secure connections to the proxy using this TLS key file"),
+  stringOption("trusted-ca-file", "verify certificates of TLS-enabled secure proxy using this CA bundle"),
   {
     name: "listen-cipher-suites",
     kind: "strings",
@@ -90,8 +95,8 @@ const CLIENTS: readonly Option[] = [
     help: "Comma-separated list of supported TLS cipher suites between client/proxy (empty will be auto-populated by Go).",
     status: "works",
   },
-  flag("auto-tls", "proxy TLS using generated certificates"),
-  text("client-crl-file", "proxy client certificate revocation list file."),
+  boolOption("auto-tls", "proxy TLS using generated certificates"),
+  stringOption("client-crl-file", "proxy client certificate revocation list file."),
   {
     name: "self-signed-cert-validity",
     kind: "uint",
@@ -99,17 +104,25 @@ const CLIENTS: readonly Option[] = [
     help: "The validity period of the proxy certificates, unit is year",
     status: "works",
   },
-  text("tls-min-version", "Minimum TLS version supported by grpc proxy. Possible values: TLS1.2, TLS1.3.", "TLS1.2"),
-  text(
+  stringOption(
+    "tls-min-version",
+    "Minimum TLS version supported by grpc proxy. Possible values: TLS1.2, TLS1.3.",
+    "TLS1.2",
+  ),
+  stringOption(
     "tls-max-version",
     "Maximum TLS version supported by grpc proxy. Possible values: TLS1.2, TLS1.3 (empty defers to Go).",
   ),
 ];
 
 /** What clients see through it, and what else it does. */
-const VIEW: readonly Option[] = [
-  text("advertise-client-url", "advertise address to register (must be reachable by client)", "127.0.0.1:23790"),
-  text("resolver-prefix", "prefix to use for registering proxy (must be shared with other grpc-proxy members)"),
+const FEATURE_OPTIONS: readonly Option[] = [
+  stringOption(
+    "advertise-client-url",
+    "advertise address to register (must be reachable by client)",
+    "127.0.0.1:23790",
+  ),
+  stringOption("resolver-prefix", "prefix to use for registering proxy (must be shared with other grpc-proxy members)"),
   {
     name: "resolver-ttl",
     kind: "int",
@@ -117,19 +130,19 @@ const VIEW: readonly Option[] = [
     help: "specify TTL, in seconds, when registering proxy endpoints",
     status: "works",
   },
-  text("namespace", "string to prefix to all keys for namespacing requests"),
-  flag(
+  stringOption("namespace", "string to prefix to all keys for namespacing requests"),
+  boolOption(
     "enable-pprof",
     `Enable runtime profiling data via HTTP server. Address is at client URL + "/debug/pprof/"`,
     "ignored",
   ),
-  flag(
+  boolOption(
     "experimental-serializable-ordering",
     "Ensure serializable reads have monotonically increasing store revisions across endpoints.",
   ),
-  text("experimental-leasing-prefix", "leasing metadata prefix for disconnected linearized reads."),
-  flag("experimental-enable-grpc-logging", "logging all grpc requests and responses"),
-  flag("debug", "Enable debug-level logging for grpc-proxy."),
+  stringOption("experimental-leasing-prefix", "leasing metadata prefix for disconnected linearized reads."),
+  boolOption("experimental-enable-grpc-logging", "logging all grpc requests and responses"),
+  boolOption("debug", "Enable debug-level logging for grpc-proxy."),
 ];
 
 /** The flags of `etcd grpc-proxy start`. */
@@ -137,5 +150,5 @@ export const GRPC_PROXY: ProxyCommand = {
   name: "grpc-proxy",
   title: "grpc-proxy related command",
   startTitle: "start the grpc proxy",
-  options: [...CLUSTER, ...CLIENTS, ...VIEW],
+  options: [...UPSTREAM_OPTIONS, ...LISTENER_OPTIONS, ...FEATURE_OPTIONS],
 };

@@ -5,13 +5,13 @@ import { openSslCipher } from "../config/cipher-suites.ts";
 import { splitHostPort } from "../config/server-url.ts";
 import { tlsVersion } from "../config/tls-version.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import { trustSystemAuthorities } from "../host/x509/system-authorities.ts";
+import { trustSystemCAs } from "../host/x509/system-authorities.ts";
 import { ServerTls, type TlsFiles } from "../host/tls/tls-files.ts";
 import { TlsFileError } from "../host/tls/tls-material.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { UpstreamTls } from "../proxy/upstream-channel.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
-import { ProxyRefusal } from "./proxy-main.ts";
+import { ProxyStartupError } from "./proxy-main.ts";
 
 /** TLS towards clients: the listening side, and how the proxy calls itself. */
 export interface ProxyServerTls {
@@ -25,12 +25,12 @@ export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise
   if (!files) return undefined;
   logger.info("gRPC proxy server TLS", { "tls-info": tlsInfo(files) });
   if (files.certFile === undefined || files.keyFile === undefined) {
-    throw new ProxyRefusal(
+    throw new ProxyStartupError(
       `cannot listen on TLS for ${flags.text("listen-addr")}: KeyFile and CertFile are not presented`,
     );
   }
   const { certFile, keyFile, trustedCaFile } = files;
-  return readable(() => ({
+  return wrapFileErrors(() => ({
     server: new ServerTls(files, logger),
     self: {
       cert: readFileSync(certFile),
@@ -44,19 +44,19 @@ export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise
 
 /** Towards the cluster; undefined: none, unless an endpoint is https. */
 export function proxyClientTls(flags: FlagValues, logger: Logger): UpstreamTls | undefined {
-  const [cert, key, ca] = [flags.given("cert"), flags.given("key"), flags.given("cacert")];
+  const [cert, key, ca] = [flags.optionalText("cert"), flags.optionalText("key"), flags.optionalText("cacert")];
   const isUnverified = flags.isSet("insecure-skip-tls-verify");
-  if (ca === undefined && !isUnverified) trustSystemAuthorities();
+  if (ca === undefined && !isUnverified) trustSystemCAs();
   if (cert === undefined && key === undefined && ca === undefined && !isUnverified) return undefined;
   if ((cert === undefined) !== (key === undefined)) {
-    throw new ProxyRefusal(`KeyFile and CertFile must both be present[key: ${key ?? ""}, cert: ${cert ?? ""}]`);
+    throw new ProxyStartupError(`KeyFile and CertFile must both be present[key: ${key ?? ""}, cert: ${cert ?? ""}]`);
   }
   if (isUnverified) {
     logger.warn(
       "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.",
     );
   }
-  const tls = readable(() => ({
+  const tls = wrapFileErrors(() => ({
     cert: cert === undefined ? undefined : readFileSync(cert),
     key: key === undefined ? undefined : readFileSync(key),
     ca: ca === undefined ? undefined : readFileSync(ca),
@@ -71,20 +71,20 @@ export function proxyClientTls(flags: FlagValues, logger: Logger): UpstreamTls |
 
 /** The cluster would take the name for that of a user, and every client of the proxy would be that user. */
 function refuseCommonName(certificate: Uint8Array, file: string): void {
-  const subject = readable(() => new X509Certificate(certificate).subject) ?? "";
+  const subject = wrapFileErrors(() => new X509Certificate(certificate).subject) ?? "";
   const [, commonName] = /(?:^|\n)CN=(.+)/.exec(subject) ?? [];
-  if (commonName !== undefined) throw new ProxyRefusal(`cert has non empty Common Name (${commonName}): ${file}`);
+  if (commonName !== undefined) throw new ProxyStartupError(`cert has non empty Common Name (${commonName}): ${file}`);
 }
 
 async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles | undefined> {
-  const certFile = flags.given("cert-file");
-  const keyFile = flags.given("key-file");
-  const trustedCaFile = flags.given("trusted-ca-file");
+  const certFile = flags.optionalText("cert-file");
+  const keyFile = flags.optionalText("key-file");
+  const trustedCaFile = flags.optionalText("trusted-ca-file");
   const rules = {
-    crlFile: flags.given("client-crl-file"),
+    crlFile: flags.optionalText("client-crl-file"),
     minVersion: tlsVersion(flags.text("tls-min-version")),
     maxVersion: tlsVersion(flags.text("tls-max-version")),
-    ciphers: flags.list("listen-cipher-suites").map(cipherOf),
+    ciphers: flags.list("listen-cipher-suites").map(parseCipherSuite),
   };
   if (certFile !== undefined || keyFile !== undefined || trustedCaFile !== undefined) {
     return { certFile, keyFile, trustedCaFile, ...rules };
@@ -92,19 +92,19 @@ async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles 
   if (!flags.isSet("auto-tls")) return undefined;
   // What makes certificates is as large as the rest of the proxy.
   const { selfSigned } = await import("../host/x509/self-signed.ts");
-  const made = await selfSigned({
+  const generated = await selfSigned({
     folder: join(flags.text("data-dir"), "fixtures", "proxy"),
     hosts: [splitHostPort(flags.text("listen-addr"))?.host ?? ""],
     validityYears: flags.number("self-signed-cert-validity"),
     clock: nodeClock,
     logger,
   });
-  return { ...made, ...rules };
+  return { ...generated, ...rules };
 }
 
-function cipherOf(name: string): string {
+function parseCipherSuite(name: string): string {
   const cipher = openSslCipher(name);
-  if (cipher === undefined) throw new ProxyRefusal(`unexpected TLS cipher suite ${JSON.stringify(name)}`);
+  if (cipher === undefined) throw new ProxyStartupError(`unexpected TLS cipher suite ${JSON.stringify(name)}`);
   return cipher;
 }
 
@@ -113,12 +113,12 @@ function tlsInfo({ certFile = "", keyFile = "", trustedCaFile = "", crlFile = ""
 }
 
 /** What cannot be read is told in one line. */
-function readable<T>(read: () => T): T {
+function wrapFileErrors<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {
     if (error instanceof TlsFileError || (error instanceof Error && "code" in error)) {
-      throw new ProxyRefusal(error.message);
+      throw new ProxyStartupError(error.message);
     }
     throw error;
   }

@@ -4,7 +4,7 @@ import { bucketRange, splitBucketKey } from "../backend/buckets.ts";
 import { StateMachine } from "../apply/state-machine.ts";
 import type { Revision } from "../base/ids.ts";
 import { DomainError } from "../base/domain-error.ts";
-import { atOnce } from "../base/slices.ts";
+import { runToCompletion } from "../base/slices.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { HashKv, KeepSet, type HashKvResult } from "../mvcc/hash.ts";
 import { loadStore } from "../volume/load-store.ts";
@@ -16,7 +16,7 @@ import { CommandError } from "./command-error.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 
 /** The buckets that say what the key space is; leases come before the rows that say which keys have one. */
-const LOADED: readonly Bucket[] = ["key", "lease", "meta"];
+const LOADED_BUCKETS: readonly Bucket[] = ["key", "lease", "meta"];
 /** Rows of a store that are hashed in one go. */
 const SLICE_BYTES = 1024 * 1024;
 
@@ -43,7 +43,7 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
     for await (const rows of readDatabase(file)) {
       for (const { bucket, key, value } of rows) if (isLoaded(bucket)) loader.bucketRow(bucket, key, value);
     }
-    atOnce(loader.finish());
+    runToCompletion(loader.finish());
   } catch (error) {
     if (error instanceof SnapshotError) throw error;
     const reason = messageOf(error);
@@ -57,8 +57,8 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
 }
 
 function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
-  const instead = 'stop the member, or query it with "etcdctl endpoint hashkv"';
-  return withStoppedMember(dataDir, { waitMs, instead }, async ({ store }) => {
+  const advice = 'stop the member, or query it with "etcdctl endpoint hashkv"';
+  return withStoppedMember(dataDir, { waitMs, advice }, async ({ store }) => {
     const machine = emptyMachine();
     await loadStore(store, machine);
     const hash = hasherAt(machine, revision);
@@ -76,7 +76,7 @@ function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Prom
 }
 
 function isLoaded(bucket: string): bucket is Bucket {
-  return (LOADED as readonly string[]).includes(bucket);
+  return (LOADED_BUCKETS as readonly string[]).includes(bucket);
 }
 
 /** A machine that only reads. */
@@ -97,7 +97,7 @@ function hasherAt({ mvcc }: StateMachine, revision: Revision): HashKv {
     // A revision below 0 is before all rows: etcdutl takes it and hashes none.
     if (revision < 0) return new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
     const point = mvcc.hashPoint(revision);
-    return new HashKv({ ...point, keep: atOnce(mvcc.keepSlices(point)) });
+    return new HashKv({ ...point, keep: runToCompletion(mvcc.buildKeepSet(point)) });
   } catch (error) {
     if (!(error instanceof DomainError)) throw error;
     const reason = error.fault === "compacted" ? "has been compacted" : "is a future revision";

@@ -1,6 +1,6 @@
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
-import { endWithParent } from "./dev/end-with-parent.ts";
+import { exitWithParent } from "./dev/end-with-parent.ts";
 
 void main();
 
@@ -9,7 +9,7 @@ async function main(): Promise<void> {
   const command = process.argv[2];
   if (command === "etcd" || command === "etcdutl") {
     process.argv.splice(2, 1);
-    endWithParent();
+    exitWithParent();
     await (command === "etcd" ? import("./etcd-main.ts") : import("./etcdutl-main.ts"));
   } else {
     const { kvorumMain } = await import("./kvorum.ts");

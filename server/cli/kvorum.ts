@@ -6,7 +6,7 @@ import { walExists } from "../wal/wal.ts";
 import { addClientCommands, CLIENT_COMMANDS } from "./client/client-commands.ts";
 import { withSwitchValues } from "./client/connection-flags.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
-import { onlyArgument, requireText, runTool, subcommand, toolCommand } from "./command-line.ts";
+import { onlyArgument, requireUtf8, runTool, subcommand, toolCommand } from "./command-line.ts";
 import { startDemo } from "./demo-command.ts";
 import { addDevCommand } from "./dev/dev-command.ts";
 import { addMemberCommand } from "./member.ts";
@@ -27,20 +27,24 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
     .allowUnknownOption()
     .action((_flags: unknown, command: Command) => startDemo(command.args));
   addClientCommands(program);
-  addPassedOnCommand(program, "etcd", "run a member, with etcd's flags");
-  addPassedOnCommand(program, "etcdutl", "inspect and restore snapshots and data directories, with etcdutl's commands");
+  addDelegatedCommand(program, "etcd", "run a member, with etcd's flags");
+  addDelegatedCommand(
+    program,
+    "etcdutl",
+    "inspect and restore snapshots and data directories, with etcdutl's commands",
+  );
   addMemberCommand(program);
   addDumpLogCommand(program);
   const raw = rawArguments(args);
   // The client's commands take keys and values as bytes, and check their other arguments themselves.
   program.hook("preAction", (_, command) => {
-    if (!CLIENT_COMMANDS.includes(command.name())) requireText(raw, "ETCD_");
+    if (!CLIENT_COMMANDS.includes(command.name())) requireUtf8(raw, "ETCD_");
   });
   await runTool(program, withSwitchValues(raw));
 }
 
 /** Lists a command in the help. Its action runs only if a flag stands before the command. */
-function addPassedOnCommand(program: Command, name: string, description: string): void {
+function addDelegatedCommand(program: Command, name: string, description: string): void {
   subcommand(program, name)
     .description(description)
     .allowUnknownOption()

@@ -9,7 +9,7 @@ import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { CommandError } from "./command-error.ts";
 
 /** What the operator knows of a member, and where the member is to listen. */
-export interface MemberPlace {
+export interface PodSettings {
   readonly clusterUid: string;
   readonly podName: string;
   readonly peerHostSuffix: string;
@@ -38,13 +38,13 @@ const SCHEMES = { off: ["http"], optional: ["http", "https"], required: ["https"
 
 /** How members in each mode call their peers, whose URLs stay as they are when a cluster goes from one to the next. */
 export const PEER_SECURITY = {
-  off: "as-urls-say",
+  off: "by-url-scheme",
   optional: "where-possible",
   required: "always",
 } as const satisfies Record<TlsMode, PeerSecurity>;
 
 /** Flags of etcd that follow from the pod or from the permit, or that would undo what a permit is for. */
-const OPERATORS_OWN: ReadonlySet<string> = new Set([
+const RESERVED_FLAGS: ReadonlySet<string> = new Set([
   "name",
   "data-dir",
   "wal-dir",
@@ -63,19 +63,19 @@ const OPERATORS_OWN: ReadonlySet<string> = new Set([
 ]);
 
 /** The operator names every later release: a newer image alone must not raise the data of a cluster. */
-const UNSAID_RELEASE = "--compatibility=3.6";
+const DEFAULT_COMPATIBILITY_FLAG = "--compatibility=3.6";
 
-const OLD_SKIP_SAN = /^--?experimental-peer-skip-client-san-verification(?:=|$)/;
+const OLD_SKIP_SAN_FLAG = /^--?experimental-peer-skip-client-san-verification(?:=|$)/;
 
 /** Where the peers of a member reach it. */
-export function peerUrlOf({ podName, peerHostSuffix, peerPort }: MemberPlace): string {
+export function podPeerUrl({ podName, peerHostSuffix, peerPort }: PodSettings): string {
   return `http://${podName}.${peerHostSuffix}:${String(peerPort)}`;
 }
 
 /** Where a member tells its health and nothing else. etcd has no such URL, so it is no part of the configuration. */
-export function healthUrlOf({ listenHost }: MemberPlace, port: number): NetworkUrl {
-  const host = listenHost ?? everyAddress();
-  return { scheme: "http", host, port, text: `http://${inUrl(host)}:${String(port)}` };
+export function podHealthUrl({ listenHost }: PodSettings, port: number): NetworkUrl {
+  const host = listenHost ?? wildcardAddress();
+  return { scheme: "http", host, port, text: `http://${formatUrlHost(host)}:${String(port)}` };
 }
 
 /**
@@ -83,14 +83,14 @@ export function healthUrlOf({ listenHost }: MemberPlace, port: number): NetworkU
  * is read: all that a pod is run with is to be seen in its command.
  */
 export function memberConfig(
-  place: MemberPlace,
+  pod: PodSettings,
   etcdFlags: readonly string[],
 ): { readonly config: Config; readonly warnings: readonly ConfigWarning[] } {
-  refuseOperatorsOwn(etcdFlags);
+  rejectReservedFlags(etcdFlags);
   // With TLS the pod sets this flag under its new name, and 3.6 refuses both names together.
-  const userFlags = etcdFlags.filter((flag) => place.tls === "off" || !OLD_SKIP_SAN.test(flag));
+  const userFlags = etcdFlags.filter((flag) => pod.tls === "off" || !OLD_SKIP_SAN_FLAG.test(flag));
   const loaded = loadConfig({
-    args: [UNSAID_RELEASE, ...userFlags, ...derivedFlags(place)],
+    args: [DEFAULT_COMPATIBILITY_FLAG, ...userFlags, ...derivedFlags(pod)],
     env: {},
     readFile: () => "",
   });
@@ -105,12 +105,12 @@ export function memberConfig(
   }
 }
 
-function refuseOperatorsOwn(etcdFlags: readonly string[]): void {
+function rejectReservedFlags(etcdFlags: readonly string[]): void {
   const parsed = parseArguments(etcdFlags);
   // What cannot be read is refused again, and explained, by the configuration.
-  if (parsed.kind !== "given") return;
-  for (const name of parsed.given.keys()) {
-    if (!OPERATORS_OWN.has(name) && !name.startsWith("discovery")) continue;
+  if (parsed.kind !== "parsed") return;
+  for (const name of parsed.rawSettings.keys()) {
+    if (!RESERVED_FLAGS.has(name) && !name.startsWith("discovery")) continue;
     throw new CommandError(
       `--${name} cannot be set on a member that the operator manages, because it is derived ` +
         'from the pod and its permit: remove it from the flags after "--"',
@@ -118,18 +118,18 @@ function refuseOperatorsOwn(etcdFlags: readonly string[]): void {
   }
 }
 
-function derivedFlags(place: MemberPlace): readonly string[] {
-  const { clusterUid, podName, dataDir, clientPort, peerPort, metricsPort } = place;
-  const listenHost = inUrl(place.listenHost ?? everyAddress());
-  const peerUrl = peerUrlOf(place);
+function derivedFlags(pod: PodSettings): readonly string[] {
+  const { clusterUid, podName, dataDir, clientPort, peerPort, metricsPort } = pod;
+  const listenHost = formatUrlHost(pod.listenHost ?? wildcardAddress());
+  const peerUrl = podPeerUrl(pod);
   return [
     `--name=${podName}`,
     `--data-dir=${dataDir}`,
-    `--listen-peer-urls=${listenUrls(place, `${listenHost}:${String(peerPort)}`)}`,
-    `--listen-client-urls=${listenUrls(place, `${listenHost}:${String(clientPort)}`)}`,
+    `--listen-peer-urls=${listenUrls(pod, `${listenHost}:${String(peerPort)}`)}`,
+    `--listen-client-urls=${listenUrls(pod, `${listenHost}:${String(clientPort)}`)}`,
     // Who has no certificate can use the first one.
-    `--advertise-client-urls=${SCHEMES[place.tls][0]}://${podName}.${place.peerHostSuffix}:${String(clientPort)}`,
-    ...tlsFlags(place),
+    `--advertise-client-urls=${SCHEMES[pod.tls][0]}://${podName}.${pod.peerHostSuffix}:${String(clientPort)}`,
+    ...tlsFlags(pod),
     ...(metricsPort === 0 ? [] : [`--listen-metrics-urls=http://${listenHost}:${String(metricsPort)}`]),
     `--initial-advertise-peer-urls=${peerUrl}`,
     // The permit says more; this much is true of any.
@@ -138,28 +138,28 @@ function derivedFlags(place: MemberPlace): readonly string[] {
   ];
 }
 
-function listenUrls({ tls }: MemberPlace, address: string): string {
+function listenUrls({ tls }: PodSettings, address: string): string {
   return SCHEMES[tls].map((scheme) => `${scheme}://${address}`).join(",");
 }
 
-function tlsFlags({ tls, tlsFolder }: MemberPlace): readonly string[] {
+function tlsFlags({ tls, tlsFolder }: PodSettings): readonly string[] {
   if (tls === "off") return [];
-  const files = ["", "peer-"].flatMap((port) => [
-    `--${port}cert-file=${join(tlsFolder, "tls.crt")}`,
-    `--${port}key-file=${join(tlsFolder, "tls.key")}`,
-    `--${port}trusted-ca-file=${join(tlsFolder, "ca.crt")}`,
-    `--${port}client-cert-auth`,
+  const files = ["", "peer-"].flatMap((flagPrefix) => [
+    `--${flagPrefix}cert-file=${join(tlsFolder, "tls.crt")}`,
+    `--${flagPrefix}key-file=${join(tlsFolder, "tls.key")}`,
+    `--${flagPrefix}trusted-ca-file=${join(tlsFolder, "ca.crt")}`,
+    `--${flagPrefix}client-cert-auth`,
   ]);
   // Which names a pod's address has is up to the cluster's DNS, which may not know it yet, and to what stands between.
   return [...files, "--peer-skip-client-san-verification"];
 }
 
-function inUrl(host: string): string {
+function formatUrlHost(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
 /** Both families on one socket where the machine has IPv6 at all. */
-function everyAddress(): string {
+function wildcardAddress(): string {
   const addresses = Object.values(networkInterfaces()).flat();
   return addresses.some((address) => address?.family === "IPv6") ? "::" : "0.0.0.0";
 }

@@ -8,7 +8,7 @@ import type { Logger } from "../ports/logger.ts";
 import { CommandError } from "./command-error.ts";
 
 /** The log as configured. Throws with the file that cannot be written. */
-export function memberLog({
+export function createMemberLogger({
   logLevel,
   logFormat,
   logOutputs,

@@ -6,33 +6,33 @@ import type { ServerUrl } from "../config/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
-import type { PermitTaker } from "../volume/permit-refusal.ts";
+import type { PermitRecipient } from "../volume/permit-refusal.ts";
 import type { Logger } from "../ports/logger.ts";
-import { authParts } from "../main/auth-parts.ts";
+import { createServiceAuth } from "../main/auth-parts.ts";
 import { ClientHttp } from "../main/listeners/client-http.ts";
 import { ClientPort } from "../main/listeners/client-port.ts";
 import { CommandError } from "./command-error.ts";
 import { parseCount, subcommand } from "./command-line.ts";
 import { handleFailures } from "../main/fatal.ts";
 import { PeerServer } from "../main/listeners/peer-server.ts";
-import { memberAnswer } from "../main/pod/member-endpoints.ts";
+import { memberEndpointHandler } from "../main/pod/member-endpoints.ts";
 import {
-  healthUrlOf,
+  podHealthUrl,
   memberConfig,
   PEER_SECURITY,
-  peerUrlOf,
+  podPeerUrl,
   TLS_MODES,
-  type MemberPlace,
+  type PodSettings,
   type TlsMode,
 } from "./member-flags.ts";
-import { memberLog } from "./member-log.ts";
+import { createMemberLogger } from "./member-log.ts";
 import { memberHttpSources } from "../main/pod/member-probes.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
-import { identityAnswer } from "../main/pod/phase.ts";
+import { identityResponse } from "../main/pod/phase.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
-import { tlsOf } from "../main/listeners/tls.ts";
-import { tracerOf } from "../main/tracer-of.ts";
+import { setUpTls } from "../main/listeners/tls.ts";
+import { createTracer } from "../main/tracer-of.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 
 interface MemberFlags {
@@ -53,7 +53,7 @@ interface MemberFlags {
 
 /** What is supervised: a pod that may take permits, its configuration and the operator's key. */
 interface SupervisedMember {
-  readonly taker: PermitTaker;
+  readonly recipient: PermitRecipient;
   readonly config: Config;
   readonly key: PermitKey;
   readonly peerSecurity: PeerSecurity;
@@ -97,24 +97,24 @@ member's state, and POST /kvorum/v1/permit accepts a permit.
     --data-dir /var/lib/kvorum -- --quota-backend-bytes=8589934592`,
     )
     .action(async (_etcdFlags: unknown, flags: MemberFlags, command: Command) => {
-      const place = placeOf(flags);
-      const { config, warnings } = memberConfig(place, command.args);
+      const pod = parsePodSettings(flags);
+      const { config, warnings } = memberConfig(pod, command.args);
       const key = PermitKey.parse(flags.permitPublicKey);
       if (!key) throw new CommandError("--permit-public-key must be an Ed25519 public key (32 bytes in base64)");
-      const podUid = given(flags.podUid ?? process.env["POD_UID"], "--pod-uid", "POD_UID");
-      const taker = { clusterUid: place.clusterUid, podName: place.podName, podUid, peerUrl: peerUrlOf(place) };
+      const podUid = requireValue(flags.podUid ?? process.env["POD_UID"], "--pod-uid", "POD_UID");
+      const recipient = { clusterUid: pod.clusterUid, podName: pod.podName, podUid, peerUrl: podPeerUrl(pod) };
       const healthUrl =
-        flags.healthPort === undefined ? undefined : healthUrlOf(place, parsePort(flags.healthPort, "health-port"));
-      const logger = memberLog(config);
+        flags.healthPort === undefined ? undefined : podHealthUrl(pod, parsePort(flags.healthPort, "health-port"));
+      const logger = createMemberLogger(config);
       for (const { message, fields } of warnings) logger.warn(message, fields);
-      const peerSecurity = PEER_SECURITY[place.tls];
-      await superviseMember({ taker, config, key, peerSecurity, healthUrl }, logger, onStep);
+      const peerSecurity = PEER_SECURITY[pod.tls];
+      await superviseMember({ recipient, config, key, peerSecurity, healthUrl }, logger, onStep);
     });
 }
 
 /** Binds the ports, answers on them, and begins; resolves when the member serves or waits. */
 async function superviseMember(
-  { taker, config, key, peerSecurity, healthUrl }: SupervisedMember,
+  { recipient, config, key, peerSecurity, healthUrl }: SupervisedMember,
   logger: Logger,
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
@@ -123,9 +123,9 @@ async function superviseMember(
     "etcd-version": config.compatibility.version,
     "kvorum-version": KVORUM_VERSION,
     "node-version": process.version,
-    "cluster-uid": taker.clusterUid,
-    "pod-name": taker.podName,
-    "pod-uid": taker.podUid,
+    "cluster-uid": recipient.clusterUid,
+    "pod-name": recipient.podName,
+    "pod-uid": recipient.podUid,
     "data-dir": config.dataDir,
   });
   try {
@@ -133,20 +133,20 @@ async function superviseMember(
     registerBugMetrics(guard, metrics);
     observeEventLoopDelay(metrics);
     const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, peer } = await tlsOf(config, logger);
+    const { clientServer, peer } = await setUpTls(config, logger);
     const peerTls = { ...peer, security: peerSecurity };
     const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
-    const auth = await authParts(config, logger);
-    const tracer = await tracerOf(config, logger);
+    const auth = await createServiceAuth(config, logger);
+    const tracer = await createTracer(config, logger);
     await peerServer.listen();
     await clientPort.listen(clientServer);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
     // Nobody is answered before the volume has been looked at: the operator acts on what it is told.
-    const sources = memberHttpSources(() => run.standing, metrics, config.compatibility.version);
+    const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });
     const ports = { clientPort, clientHttp, peerServer, peerTls };
     const run = await MemberRun.open({
-      taker,
+      recipient,
       config,
       auth,
       logger,
@@ -160,13 +160,13 @@ async function superviseMember(
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
     peerServer.serve(
-      memberAnswer({
+      memberEndpointHandler({
         etcdVersion: config.compatibility.version,
         identity: () => ({
-          ...identityAnswer(taker, run.standing),
+          ...identityResponse(recipient, run.phase),
           plainConnections: clientPort.plainConnections,
           progress: run.progress,
-          space: run.standing.kind === "running" ? spaceReport(run.standing.node, freeSpace()) : undefined,
+          space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),
         offer: (permit) => run.offer(permit),
@@ -186,34 +186,34 @@ async function superviseMember(
   }
 }
 
-function placeOf(flags: MemberFlags): MemberPlace {
-  const podName = given(flags.podName ?? process.env["POD_NAME"], "--pod-name", "POD_NAME");
+function parsePodSettings(flags: MemberFlags): PodSettings {
+  const podName = requireValue(flags.podName ?? process.env["POD_NAME"], "--pod-name", "POD_NAME");
   return {
-    clusterUid: given(flags.clusterUid, "--cluster-uid"),
-    podName: dnsName(podName, "--pod-name"),
-    peerHostSuffix: dnsName(flags.peerHostSuffix, "--peer-host-suffix"),
-    dataDir: given(flags.dataDir, "--data-dir"),
+    clusterUid: requireValue(flags.clusterUid, "--cluster-uid"),
+    podName: requireDnsName(podName, "--pod-name"),
+    peerHostSuffix: requireDnsName(flags.peerHostSuffix, "--peer-host-suffix"),
+    dataDir: requireValue(flags.dataDir, "--data-dir"),
     clientPort: parsePort(flags.clientPort, "client-port"),
     peerPort: parsePort(flags.peerPort, "peer-port"),
     metricsPort: flags.metricsPort === "0" ? 0 : parsePort(flags.metricsPort, "metrics-port"),
     listenHost: flags.listenHost,
-    tls: tlsModeOf(flags.tls),
+    tls: parseTlsMode(flags.tls),
     tlsFolder: flags.tlsFolder,
   };
 }
 
-function tlsModeOf(text: string): TlsMode {
+function parseTlsMode(text: string): TlsMode {
   const mode = TLS_MODES.find((known) => known === text);
   if (mode) return mode;
   throw new CommandError(`--tls must be one of ${TLS_MODES.join(", ")}, not ${JSON.stringify(text)}`);
 }
 
-function given(text: string | undefined, flag: string, variable?: string): string {
+function requireValue(text: string | undefined, flag: string, variable?: string): string {
   if (text !== undefined && text !== "") return text;
   throw new CommandError(`${flag} is missing${variable === undefined ? "" : `, and $${variable} is not set`}`);
 }
 
-function dnsName(text: string, flag: string): string {
+function requireDnsName(text: string, flag: string): string {
   if (/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(text)) return text;
   throw new CommandError(`${flag} must be a lowercase DNS name, not ${JSON.stringify(text)}`);
 }

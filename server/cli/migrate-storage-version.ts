@@ -2,13 +2,13 @@ import { DEFAULT_COMPATIBILITY } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
 import {
   isBefore,
-  minorText,
-  parseStored,
+  formatMinorVersion,
+  parseStoredVersion,
   STORAGE_VERSION_SINCE,
   storageVersionRow,
-  storedText,
-  UNSAID_STORAGE_VERSION,
-  updateRefusal,
+  formatStoredVersion,
+  IMPLICIT_STORAGE_VERSION,
+  validateStorageUpdate,
   type MinorVersion,
 } from "../base/minor-version.ts";
 import { bucketKey, META } from "../backend/buckets.ts";
@@ -31,27 +31,27 @@ export interface Migration {
 
 /** Brings the storage version of a stopped member's data to the target, by the steps that etcd knows. */
 export async function migrateStorageVersion({ dataDir, target, isForced, waitMs }: Migration): Promise<void> {
-  await withStoppedMember(dataDir, { waitMs, instead: "stop the member first" }, async ({ folder, store }) => {
+  await withStoppedMember(dataDir, { waitMs, advice: "stop the member first" }, async ({ folder, store }) => {
     const current = await detectVersion(store);
-    if (minorText(current) === minorText(target)) {
-      toolLog("info", "storage version up-to-date", { "storage-version": minorText(current) });
+    if (formatMinorVersion(current) === formatMinorVersion(target)) {
+      toolLog("info", "storage version up-to-date", { "storage-version": formatMinorVersion(current) });
       return;
     }
     if (!(await walExists(nodeDisk, folder.wal))) {
       throw new CommandError(`failed to open wal: ${folder.wal} contains no write-ahead log`);
     }
-    const needed = await newestVersionInLog(folder.wal);
-    const refusal = updateRefusal(current, target, DEFAULT_COMPATIBILITY.release, () => needed);
+    const requiredVersion = await newestVersionInLog(folder.wal);
+    const refusal = validateStorageUpdate(current, target, DEFAULT_COMPATIBILITY.release, () => requiredVersion);
     if (refusal === undefined) {
       await setVersion(store, target);
-      toolLog("info", "updated storage version", { "new-storage-version": storedText(target) });
+      toolLog("info", "updated storage version", { "new-storage-version": formatStoredVersion(target) });
       return;
     }
     if (!isForced) throw new CommandError(refusal);
     toolLog("info", "normal migrate failed, trying with force", { error: refusal });
     await setVersion(store, target);
     if (isBefore(target, STORAGE_VERSION_SINCE)) toolLog("warn", "forcefully cleared storage version", {});
-    else toolLog("warn", "forcefully set storage version", { "storage-version": minorText(target) });
+    else toolLog("warn", "forcefully set storage version", { "storage-version": formatMinorVersion(target) });
   });
 }
 
@@ -60,10 +60,10 @@ async function detectVersion(store: Store): Promise<MinorVersion> {
   const [stored, term] = await store.getMany([META.storageVersion, META.term].map((row) => bucketKey("meta", row)));
   if (stored !== undefined) {
     const text = new TextDecoder().decode(stored);
-    return must(parseStored(text), "a stored version has the form X.Y.Z");
+    return must(parseStoredVersion(text), "a stored version has the form X.Y.Z");
   }
   if (term === undefined || readUint64(term) === 0) throw new CommandError("missing term information");
-  return UNSAID_STORAGE_VERSION;
+  return IMPLICIT_STORAGE_VERSION;
 }
 
 async function setVersion(store: Store, target: MinorVersion): Promise<void> {

@@ -1,20 +1,20 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { shellWord } from "./shell-word.ts";
+import { shellQuote } from "./shell-word.ts";
 
 /** Whether this code runs from its sources. The build puts it into dist/lib/server. */
-export const isUnbuilt = import.meta.url.endsWith(".ts");
+export const isRunFromSource = import.meta.url.endsWith(".ts");
 
 /** The program and arguments that start this `kvorum` again. */
 export function ownCommand(): readonly [program: string, ...args: string[]] {
-  return isUnbuilt
+  return isRunFromSource
     ? [process.execPath, fileURLToPath(new URL("./kvorum-main.ts", import.meta.url))]
     : [fileURLToPath(new URL("../../bin/kvorum", import.meta.url))];
 }
 
 /** What a user types, in another terminal, to start this `kvorum`. */
-export function typedCommand(): string {
+export function commandForUser(): string {
   const command = ownCommand();
   // npx and npm scripts put node_modules/.bin on the PATH of their own processes only.
   const folders = (process.env["PATH"] ?? "")
@@ -22,5 +22,5 @@ export function typedCommand(): string {
     .filter((folder) => !folder.endsWith("node_modules/.bin"));
   const found = folders.map((folder) => join(folder, "kvorum")).find((path) => existsSync(path));
   if (found !== undefined && realpathSync(found) === command[0]) return "kvorum";
-  return command.map(shellWord).join(" ");
+  return command.map(shellQuote).join(" ");
 }

@@ -26,36 +26,36 @@ export class FlagValues {
   }
 
   text(name: string): string {
-    const value = this.#of(name);
+    const value = this.#get(name);
     assert(typeof value === "string", `--${name} is a text`);
     return value;
   }
 
   /** The text, if it is not empty. */
-  given(name: string): string | undefined {
+  optionalText(name: string): string | undefined {
     return this.text(name) || undefined;
   }
 
   list(name: string): readonly string[] {
-    const value = this.#of(name);
+    const value = this.#get(name);
     assert(Array.isArray(value), `--${name} is a list`);
     return value as ValueOfKind["strings"];
   }
 
   isSet(name: string): boolean {
-    const value = this.#of(name);
+    const value = this.#get(name);
     assert(typeof value === "boolean", `--${name} is a switch`);
     return value;
   }
 
   /** Durations in milliseconds. */
   number(name: string): number {
-    const value = this.#of(name);
+    const value = this.#get(name);
     assert(typeof value === "number", `--${name} is a number`);
     return value;
   }
 
-  #of(name: string): OptionValue {
+  #get(name: string): OptionValue {
     return must(this.#values.get(name), `there is a flag --${name}`);
   }
 }
@@ -67,13 +67,14 @@ export class FlagValues {
 export function parseProxyArguments(command: ProxyCommand, args: readonly string[]): ProxyArguments {
   const options = new Map(command.options.map((option) => [option.name, option]));
   const split = splitArguments(options, args);
-  const isStart = split.words[0] === "start";
-  if (split.isHelpAsked || !isStart) return { kind: "help", text: isStart ? startHelp(command) : groupHelp(command) };
-  const refused = (message: string): ProxyArguments => ({ kind: "refused", message, usage: usageOf(command) });
+  const isStart = split.positionals[0] === "start";
+  if (split.isHelpRequested || !isStart)
+    return { kind: "help", text: isStart ? startHelp(command) : groupHelp(command) };
+  const refused = (message: string): ProxyArguments => ({ kind: "refused", message, usage: usageText(command) });
   if (split.problem !== undefined) return refused(split.problem);
   const values = new Map<string, OptionValue>();
   for (const option of command.options) {
-    const texts = split.given.get(option.name) ?? [option.default];
+    const texts = split.flagTexts.get(option.name) ?? [option.default];
     const text = option.kind === "strings" ? texts.filter((part) => part !== "").join() : (texts.at(-1) ?? "");
     const parsed = parseOptionValue(option, text);
     if (!parsed.ok) {
@@ -85,33 +86,33 @@ export function parseProxyArguments(command: ProxyCommand, args: readonly string
 }
 
 interface SplitArguments {
-  readonly words: readonly string[];
-  readonly given: ReadonlyMap<string, readonly string[]>;
-  readonly isHelpAsked: boolean;
+  readonly positionals: readonly string[];
+  readonly flagTexts: ReadonlyMap<string, readonly string[]>;
+  readonly isHelpRequested: boolean;
   readonly problem: string | undefined;
 }
 
 function splitArguments(options: ReadonlyMap<string, Option>, args: readonly string[]): SplitArguments {
-  const words: string[] = [];
-  const given = new Map<string, string[]>();
-  let isHelpAsked = false;
+  const positionals: string[] = [];
+  const flagTexts = new Map<string, string[]>();
+  let isHelpRequested = false;
   let problem: string | undefined;
-  for (let at = 0; at < args.length; at++) {
-    const arg = must(args[at]);
+  for (let index = 0; index < args.length; index++) {
+    const arg = must(args[index]);
     const [, name = "", value] = /^--([^=]+)(?:=(.*))?$/s.exec(arg) ?? [];
     const option = options.get(name);
-    if (arg === "-h" || name === "help") isHelpAsked = true;
-    else if (!arg.startsWith("-") || arg === "-") words.push(arg);
+    if (arg === "-h" || name === "help") isHelpRequested = true;
+    else if (!arg.startsWith("-") || arg === "-") positionals.push(arg);
     else if (arg === "--") break;
     else if (name === "") problem ??= `unknown shorthand flag: '${arg.charAt(1)}' in ${arg}`;
     else if (!option) problem ??= `unknown flag: --${name}`;
     else {
-      const text = value ?? (option.kind === "bool" ? "true" : args[++at]);
+      const text = value ?? (option.kind === "bool" ? "true" : args[++index]);
       if (text === undefined) problem ??= `flag needs an argument: --${name}`;
-      else given.set(name, [...(given.get(name) ?? []), text]);
+      else flagTexts.set(name, [...(flagTexts.get(name) ?? []), text]);
     }
   }
-  return { words, given, isHelpAsked, problem };
+  return { positionals, flagTexts, isHelpRequested, problem };
 }
 
 function groupHelp({ name, title, startTitle }: ProxyCommand): string {
@@ -122,18 +123,18 @@ function groupHelp({ name, title, startTitle }: ProxyCommand): string {
 }
 
 function startHelp(command: ProxyCommand): string {
-  return `${command.startTitle}\n\n${usageOf(command)}`;
+  return `${command.startTitle}\n\n${usageText(command)}`;
 }
 
-const KINDS: Readonly<Partial<Record<OptionKind, string>>> = { bool: "" };
+const KIND_LABELS: Readonly<Partial<Record<OptionKind, string>>> = { bool: "" };
 /** Defaults that go without saying. */
-const ZEROS: ReadonlySet<string> = new Set(["", "0", "0s", "false"]);
+const ZERO_VALUES: ReadonlySet<string> = new Set(["", "0", "0s", "false"]);
 
-function usageOf({ name, options }: ProxyCommand): string {
+function usageText({ name, options }: ProxyCommand): string {
   const lines = options.map(({ name: flag, kind, default: value, defaultShown, help }) => {
-    const shown = defaultShown ?? (kind === "string" ? `"${value}"` : kind === "strings" ? `[${value}]` : value);
-    const note = ZEROS.has(value) ? "" : ` (default ${shown})`;
-    return { flag, left: `      --${flag} ${KINDS[kind] ?? kind}`.trimEnd(), right: `${help}${note}` };
+    const defaultText = defaultShown ?? (kind === "string" ? `"${value}"` : kind === "strings" ? `[${value}]` : value);
+    const note = ZERO_VALUES.has(value) ? "" : ` (default ${defaultText})`;
+    return { flag, left: `      --${flag} ${KIND_LABELS[kind] ?? kind}`.trimEnd(), right: `${help}${note}` };
   });
   lines.push({ flag: "help", left: "  -h, --help", right: "help for start" });
   const width = Math.max(...lines.map(({ left }) => left.length));

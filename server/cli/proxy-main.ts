@@ -1,7 +1,7 @@
 import { parseProxyArguments, type FlagValues, type ProxyCommand } from "./proxy-arguments.ts";
 
 /** An outcome that a command says in one line before it ends with exit code 1; etcd tells some of them to standard output. */
-export class ProxyRefusal extends Error {
+export class ProxyStartupError extends Error {
   override readonly name = "ProxyRefusal";
   readonly stream: "stdout" | "stderr";
 
@@ -30,7 +30,7 @@ export async function proxyMain(
       try {
         await run(parsed.flags);
       } catch (error) {
-        if (!(error instanceof ProxyRefusal)) throw error;
+        if (!(error instanceof ProxyStartupError)) throw error;
         process[error.stream].write(`${error.message}\n`);
         // A port may be open already.
         process.exit(1);

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 
 const REPLACEMENT = "\ufffd";
 /** A byte from 0x80 on travels through the argument parser as the lone surrogate with this offset. */
-const ESCAPE = 0xdc00;
+const ESCAPE_OFFSET = 0xdc00;
 
 /**
  * Returns the process's last arguments with every byte preserved; `argumentBytes` gives the bytes of one. An argument that is
@@ -15,45 +15,45 @@ const ESCAPE = 0xdc00;
  */
 export function rawArguments(args: readonly string[]): readonly string[] {
   if (!args.some((arg) => arg.includes(REPLACEMENT))) return args;
-  const raw = ownStrings("cmdline").slice(-args.length);
-  return args.map((arg, at) => preserved(arg, raw[at]));
+  const raw = readProcStrings("cmdline").slice(-args.length);
+  return args.map((arg, index) => preserveBytes(arg, raw[index]));
 }
 
 /** The bytes that the user typed; undefined if they cannot be known. */
 export function argumentBytes(arg: string): Uint8Array | undefined {
   if (arg.isWellFormed()) return Buffer.from(arg);
-  if (arg.includes(String.fromCharCode(ESCAPE))) return undefined;
-  return Uint8Array.from({ length: arg.length }, (_, at) => arg.charCodeAt(at) & 0xff);
+  if (arg.includes(String.fromCharCode(ESCAPE_OFFSET))) return undefined;
+  return Uint8Array.from({ length: arg.length }, (_, index) => arg.charCodeAt(index) & 0xff);
 }
 
 /** Explains why one of these arguments, or a variable with this prefix, cannot serve as text. Undefined if all can. */
-export function textRefusal(args: readonly string[], variablePrefix: string): string | undefined {
+export function validateUtf8Arguments(args: readonly string[], variablePrefix: string): string | undefined {
   const arg = args.find((text) => !text.isWellFormed());
   const subject =
-    arg === undefined ? invalidVariable(variablePrefix) : `the argument ${JSON.stringify(arg.toWellFormed())}`;
+    arg === undefined ? findInvalidVariable(variablePrefix) : `the argument ${JSON.stringify(arg.toWellFormed())}`;
   return subject && `${subject} is not valid UTF-8: convert it, or reach a file through a symbolic link`;
 }
 
-function invalidVariable(prefix: string): string | undefined {
+function findInvalidVariable(prefix: string): string | undefined {
   return Object.entries(process.env).find(([name, value = ""]) => {
     if (!name.startsWith(prefix) || !value.includes(REPLACEMENT)) return false;
-    const raw = ownStrings("environ").find((entry) => entry.toString().startsWith(`${name}=`));
-    return !preserved(`${name}=${value}`, raw).isWellFormed();
+    const raw = readProcStrings("environ").find((entry) => entry.toString().startsWith(`${name}=`));
+    return !preserveBytes(`${name}=${value}`, raw).isWellFormed();
   })?.[0];
 }
 
-function preserved(text: string, raw: Buffer | undefined): string {
+function preserveBytes(text: string, raw: Buffer | undefined): string {
   if (!text.includes(REPLACEMENT)) return text;
   const isKnown = raw?.toString() === text;
   if (isKnown && !isUtf8(raw))
-    return Array.from(raw, (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE + byte)).join("");
+    return Array.from(raw, (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE_OFFSET + byte)).join("");
   // npm and npx run on Node, so they have replaced the bytes before this process started.
   if (isKnown && process.env["npm_command"] === undefined) return text;
-  return text.replaceAll(REPLACEMENT, String.fromCharCode(ESCAPE));
+  return text.replaceAll(REPLACEMENT, String.fromCharCode(ESCAPE_OFFSET));
 }
 
 /** The strings of a file in /proc that ends each with a zero byte. There are none on a system without /proc. */
-function ownStrings(file: "cmdline" | "environ"): readonly Buffer[] {
+function readProcStrings(file: "cmdline" | "environ"): readonly Buffer[] {
   try {
     const strings = readFileSync(`/proc/self/${file}`, "latin1").split("\0").slice(0, -1);
     return strings.map((text) => Buffer.from(text, "latin1"));

@@ -1,7 +1,7 @@
 import { CommandError, ExitCode } from "./command-error.ts";
 
 /** One result of etcdutl, in all the ways in which it may be shown. */
-export interface Result {
+export interface PrintableResult {
   /** What `-w json` prints. */
   readonly json: Readonly<Record<string, string | number>>;
   /** What `-w fields` prints: a label and a value a line. */
@@ -10,15 +10,15 @@ export interface Result {
   readonly columns: readonly (readonly [heading: string, text: string])[];
 }
 
-const PRINTERS: Readonly<Record<string, (result: Result) => string>> = {
+const PRINTERS: Readonly<Record<string, (result: PrintableResult) => string>> = {
   simple: ({ columns }) => `${columns.map(([, text]) => text).join(", ")}\n`,
-  table: ({ columns }) => table(columns),
+  table: ({ columns }) => formatTable(columns),
   json: ({ json }) => `${JSON.stringify(json)}\n`,
   fields: ({ fields }) => fields.map(([label, value]) => `${JSON.stringify(label)} : ${value}\n`).join(""),
 };
 
 /** The printer of a format; unknown ones, and protobuf, which no message stands for, are refused. */
-export function resultPrinter(format: string): (result: Result) => string {
+export function resultPrinter(format: string): (result: PrintableResult) => string {
   const printer = Object.hasOwn(PRINTERS, format) ? PRINTERS[format] : undefined;
   if (printer !== undefined) return printer;
   const reason = format === "protobuf" ? "protobuf not supported as output format" : "unsupported output format";
@@ -26,16 +26,16 @@ export function resultPrinter(format: string): (result: Result) => string {
 }
 
 /** Headings are centered, values end at the right. */
-function table(columns: Result["columns"]): string {
+function formatTable(columns: PrintableResult["columns"]): string {
   const widths = columns.map(([heading, text]) => Math.max(heading.length, text.length));
   const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+\n`;
   const headings = columns.map(([heading], column) => centered(heading, widths[column] ?? 0));
-  const texts = columns.map(([, text], column) => text.padStart(widths[column] ?? 0));
-  return rule + line(headings) + rule + line(texts) + rule;
+  const cells = columns.map(([, text], column) => text.padStart(widths[column] ?? 0));
+  return rule + formatRow(headings) + rule + formatRow(cells) + rule;
 }
 
-function line(texts: readonly string[]): string {
-  return `| ${texts.join(" | ")} |\n`;
+function formatRow(cells: readonly string[]): string {
+  return `| ${cells.join(" | ")} |\n`;
 }
 
 function centered(text: string, width: number): string {

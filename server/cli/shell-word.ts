@@ -1,4 +1,4 @@
 /** Quotes an argument, if necessary, so that a POSIX shell reads it as one word. */
-export function shellWord(argument: string): string {
+export function shellQuote(argument: string): string {
   return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`;
 }

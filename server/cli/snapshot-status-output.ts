@@ -1,8 +1,8 @@
 import type { SnapshotStatus } from "../snapshot/snapshot-file.ts";
-import type { Result } from "./result-printer.ts";
+import type { PrintableResult } from "./result-printer.ts";
 
 /** A status as etcdutl shows it. */
-export function statusResult({ hash, revision, totalKey, totalSize, version }: SnapshotStatus): Result {
+export function statusResult({ hash, revision, totalKey, totalSize, version }: SnapshotStatus): PrintableResult {
   return {
     json: { hash, revision, totalKey, totalSize, version },
     fields: [

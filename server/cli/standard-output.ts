@@ -31,17 +31,17 @@ export function outputFailure(error: Error): CommandError {
 }
 
 function writeAll(bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length;) {
+  for (let offset = 0; offset < bytes.length;) {
     try {
-      at += writeSync(STDOUT, bytes, at);
+      offset += writeSync(STDOUT, bytes, offset);
     } catch (error) {
-      if (codeOf(error) === "EPIPE") process.exit(0);
-      if (codeOf(error) !== "EAGAIN") throw outputFailure(error as Error);
+      if (errorCode(error) === "EPIPE") process.exit(0);
+      if (errorCode(error) !== "EAGAIN") throw outputFailure(error as Error);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_WAIT_MS);
     }
   }
 }
 
-function codeOf(error: unknown): unknown {
+function errorCode(error: unknown): unknown {
   return error instanceof Error && "code" in error ? error.code : undefined;
 }

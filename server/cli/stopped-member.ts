@@ -16,11 +16,11 @@ export interface StoppedMember {
 }
 
 /** What to do about a member that runs. */
-export interface WhileInUse {
+export interface LockWaitOptions {
   /** How long its end is waited for. */
   readonly waitMs: number;
   /** The advice after that. */
-  readonly instead: string;
+  readonly advice: string;
 }
 
 const RETRY_MS = 50;
@@ -31,12 +31,12 @@ const RETRY_MS = 50;
  */
 export async function withStoppedMember<T>(
   dataDir: string,
-  whileInUse: WhileInUse,
+  lockWait: LockWaitOptions,
   work: (member: StoppedMember) => Promise<T>,
 ): Promise<T> {
   const folder = dataFolder(dataDir, undefined);
-  await checkIsOurs(folder);
-  const lock = await lockOf(folder, whileInUse);
+  await requireKvorumDataDir(folder);
+  const lock = await acquireLock(folder, lockWait);
   try {
     // The store is usable even if etcd has written beside it, and restoring from it is the remedy for that.
     await checkFormat(nodeDisk, folder);
@@ -65,28 +65,31 @@ export async function isFolder(path: string): Promise<boolean> {
 }
 
 /** What is not there must not be made, and what etcd wrote cannot be read. */
-async function checkIsOurs(folder: DataFolder): Promise<void> {
+async function requireKvorumDataDir(folder: DataFolder): Promise<void> {
   const { root, member } = folder;
   const format = join(member, "format");
   if (await nodeDisk.exists(format)) return;
-  const isOfEtcd = await hasEtcdDatabase(nodeDisk, folder);
+  const isEtcdDataDir = await hasEtcdDatabase(nodeDisk, folder);
   throw new CommandError(
-    isOfEtcd
+    isEtcdDataDir
       ? `data directory ${root} was written by etcd, not by Kvorum: use the etcdutl of that etcd release, or run ` +
           `"snapshot restore" with --skip-hash-check on the file ${etcdDatabasePath(folder)}`
       : `stat ${format}: no such file or directory`,
   );
 }
 
-async function lockOf({ root }: DataFolder, { waitMs, instead }: WhileInUse): ReturnType<typeof nodeDisk.lock> {
-  const untilMs = nodeClock.monotonicMs() + waitMs;
+async function acquireLock(
+  { root }: DataFolder,
+  { waitMs, advice }: LockWaitOptions,
+): ReturnType<typeof nodeDisk.lock> {
+  const deadlineMs = nodeClock.monotonicMs() + waitMs;
   for (;;) {
     try {
       return await nodeDisk.lock(join(root, "lock"));
     } catch (error) {
       if (!(error instanceof DiskError) || !error.message.endsWith("held by another process")) throw error;
-      if (nodeClock.monotonicMs() >= untilMs)
-        throw new CommandError(`data directory ${root} is in use by a running member: ${instead}`, 1, { cause: error });
+      if (nodeClock.monotonicMs() >= deadlineMs)
+        throw new CommandError(`data directory ${root} is in use by a running member: ${advice}`, 1, { cause: error });
     }
     await pause(nodeClock, RETRY_MS);
   }

@@ -16,6 +16,6 @@ export async function newestVersionInLog(folder: string): Promise<MinorVersion |
       if (version !== undefined) found.push({ index: item.entry.index, version });
     }
   });
-  const after = found.filter(({ index }) => index > snapshotIndex).map(({ version }) => version);
-  return after.reduce<MinorVersion | undefined>(newerOf, undefined);
+  const versionsAfterSnapshot = found.filter(({ index }) => index > snapshotIndex).map(({ version }) => version);
+  return versionsAfterSnapshot.reduce<MinorVersion | undefined>(newerOf, undefined);
 }

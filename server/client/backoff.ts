@@ -12,9 +12,9 @@ export class Backoff {
 
   /** How long to wait now. */
   next(): number {
-    const now = this.#nextMs;
-    this.#nextMs = Math.min(now * 2, this.#maxMs);
-    return now;
+    const delayMs = this.#nextMs;
+    this.#nextMs = Math.min(delayMs * 2, this.#maxMs);
+    return delayMs;
   }
 
   reset(): void {

@@ -10,7 +10,7 @@ export async function* callResponses<Response>(
     for await (const response of call) yield response as Response;
   } catch (error) {
     if (!isServiceError(error)) throw error;
-    const failure = rpcError(error);
+    const failure = toRpcError(error);
     // A refusal, or an end that the caller asked for, says nothing against the endpoint.
     if (failure.code === Code.UNAVAILABLE) onUnavailable();
     throw failure;
@@ -22,7 +22,7 @@ export async function* callResponses<Response>(
 }
 
 /** A failure of grpc-js in our terms. */
-export function rpcError(error: ServiceError): RpcError {
+export function toRpcError(error: ServiceError): RpcError {
   return new RpcError(error.code, error.details, { cause: error });
 }
 

@@ -3,7 +3,7 @@ import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@b
 import { Metadata, type Client as Channel, type ClientDuplexStream } from "@grpc/grpc-js";
 import { Code, RpcError } from "../rpc/status.ts";
 import { pause } from "../timers/pause.ts";
-import { callResponses, rpcError } from "./call-responses.ts";
+import { callResponses, toRpcError } from "./call-responses.ts";
 import { Endpoints } from "./endpoints.ts";
 import { isRead, mayRetry } from "./retry.ts";
 
@@ -38,7 +38,7 @@ const CONNECT_TIMEOUT_MS = 1000;
 const MIN_ATTEMPT_MS = 500;
 
 /** Messages within messages in an answer: that to a txn has two a level, and etcd lets 128 levels through. */
-const ANSWER_DEPTH = 300;
+const MAX_RESPONSE_DEPTH = 300;
 
 /** How the messages of a method become bytes, and back. */
 export interface Codec<I extends DescMessage, O extends DescMessage> {
@@ -48,14 +48,14 @@ export interface Codec<I extends DescMessage, O extends DescMessage> {
 }
 
 /** The codecs of a method, as grpc-js wants them. */
-export function codecOf<I extends DescMessage, O extends DescMessage>(
+export function methodCodec<I extends DescMessage, O extends DescMessage>(
   method: DescMethod & { readonly input: I; readonly output: O },
 ): Codec<I, O> {
   const { input, output } = method;
   return {
     path: `/${method.parent.typeName}/${method.name}`,
     encode: (request) => asBuffer(toBinary(input, create(input, request))),
-    decode: (bytes) => fromBinary(output, bytes, { recursionLimit: ANSWER_DEPTH }),
+    decode: (bytes) => fromBinary(output, bytes, { recursionLimit: MAX_RESPONSE_DEPTH }),
   };
 }
 
@@ -71,11 +71,11 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
     const channel = endpoints.current;
     try {
       if (endpoints.count > 1) await connect(channel, deadline);
-      const attemptDeadline = isRead(codec.path) ? shareOf(deadline, endpoints.count) : deadline;
+      const attemptDeadline = isRead(codec.path) ? nextAttemptDeadline(deadline, endpoints.count) : deadline;
       return await callOnce(channel, codec, request, options, attemptDeadline);
     } catch (error) {
       if (!(error instanceof RpcError) || !mayRetry(codec.path, error, attempt >= endpoints.count)) throw error;
-      endpoints.leave(channel);
+      endpoints.failOver(channel);
       // Each endpoint is tried once without delay.
       const rounds = Math.floor(attempt / endpoints.count);
       const pauseMs = rounds === 0 ? 0 : Math.min(FIRST_PAUSE_MS * 2 ** (rounds - 1), MAX_PAUSE_MS);
@@ -89,15 +89,15 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
 
 async function connect(channel: Channel, deadline: number): Promise<void> {
   const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, deadline - Date.now());
-  if (await Endpoints.hasAnswered(channel, timeoutMs)) return;
+  if (await Endpoints.waitForDialResult(channel, timeoutMs)) return;
   const target = channel.getChannel().getTarget();
   throw new RpcError(Code.UNAVAILABLE, `No connection established: ${target} does not respond`);
 }
 
 /** When one endpoint's turn ends, so that each gets one. */
-function shareOf(deadline: number, endpoints: number): number {
+function nextAttemptDeadline(deadline: number, endpointCount: number): number {
   const nowMs = Date.now();
-  return Math.min(deadline, nowMs + Math.max(MIN_ATTEMPT_MS, (deadline - nowMs) / endpoints));
+  return Math.min(deadline, nowMs + Math.max(MIN_ATTEMPT_MS, (deadline - nowMs) / endpointCount));
 }
 
 function callOnce<I extends DescMessage, O extends DescMessage>(
@@ -109,10 +109,10 @@ function callOnce<I extends DescMessage, O extends DescMessage>(
 ): Promise<MessageShape<O>> {
   return new Promise((resolve, reject) => {
     const { signal } = options;
-    const metadata = metadataOf(options);
+    const metadata = toGrpcMetadata(options);
     const call = channel.makeUnaryRequest(path, encode, decode, request, metadata, { deadline }, (error, response) => {
       signal?.removeEventListener("abort", cancel);
-      if (error) reject(rpcError(error));
+      if (error) reject(toRpcError(error));
       else resolve(response as MessageShape<O>);
     });
     const cancel = (): void => call.cancel();
@@ -130,10 +130,17 @@ export function callServerStream<I extends DescMessage, O extends DescMessage>(
 ): ResponseStream<MessageShape<O>> {
   const channel = endpoints.current;
   const { path, encode, decode } = codec;
-  const call = channel.makeServerStreamRequest(path, encode, decode, request, metadataOf(options), limits(options));
+  const call = channel.makeServerStreamRequest(
+    path,
+    encode,
+    decode,
+    request,
+    toGrpcMetadata(options),
+    deadlineOptions(options),
+  );
   return {
     cancel: () => call.cancel(),
-    [Symbol.asyncIterator]: () => callResponses(call, () => endpoints.leave(channel)),
+    [Symbol.asyncIterator]: () => callResponses(call, () => endpoints.failOver(channel)),
   };
 }
 
@@ -149,23 +156,23 @@ export function callDuplexStream<I extends DescMessage, O extends DescMessage>(
     path,
     encode,
     decode,
-    metadataOf(options),
-    limits(options),
+    toGrpcMetadata(options),
+    deadlineOptions(options),
   );
   return {
     // A stream that has ended resolves too: its end is told to whoever reads it.
     send: (request) => new Promise((resolve) => call.write(request, () => resolve())),
     end: () => call.end(),
     cancel: () => call.cancel(),
-    [Symbol.asyncIterator]: () => callResponses(call, () => endpoints.leave(channel)),
+    [Symbol.asyncIterator]: () => callResponses(call, () => endpoints.failOver(channel)),
   };
 }
 
-function limits({ timeoutMs }: CallOptions): { deadline?: number } {
+function deadlineOptions({ timeoutMs }: CallOptions): { deadline?: number } {
   return timeoutMs === undefined ? {} : { deadline: Date.now() + timeoutMs };
 }
 
-function metadataOf({ metadata = {} }: CallOptions): Metadata {
+function toGrpcMetadata({ metadata = {} }: CallOptions): Metadata {
   const result = new Metadata();
   for (const [key, value] of Object.entries(metadata)) result.set(key, value);
   return result;

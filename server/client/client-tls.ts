@@ -29,7 +29,7 @@ const REFRESH_MS = 10_000;
 export function channelCredentials(tls: ClientTls | ClientTlsFiles, name: string): ChannelCredentials {
   const verification = {
     rejectUnauthorized: !("isVerified" in tls) || tls.isVerified,
-    checkServerIdentity: (_askedFor: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
+    checkServerIdentity: (_requestedName: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
       checkServerIdentity(name, certificate),
   };
   if ("caFile" in tls) return reloadedCredentials(tls, verification);

@@ -9,7 +9,7 @@ import {
   callDuplexStream,
   callServerStream,
   callUnary,
-  codecOf,
+  methodCodec,
   type CallOptions,
   type DuplexStream,
   type ResponseStream,
@@ -18,7 +18,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 import type { ClientTls, ClientTlsFiles } from "./client-tls.ts";
 import { Endpoints, type Keepalive } from "./endpoints.ts";
 import { Login, type UserLogin } from "./login.ts";
-import { isTokenRefusal } from "./passing-failure.ts";
+import { isTokenRejection } from "./passing-failure.ts";
 
 /** What a call fails with: whoever imports the client knows its failures, too. */
 export { Code, RpcError } from "../rpc/status.ts";
@@ -91,16 +91,16 @@ export class Client {
    * need it: they begin at once, with the token that there is. Fails with unavailable when every endpoint was tried.
    */
   async connect(): Promise<void> {
-    for (let tried = 0; !(await this.#endpoints.isConnected(CONNECT_TIMEOUT_MS)); tried++) {
+    for (let attempts = 0; !(await this.#endpoints.isConnected(CONNECT_TIMEOUT_MS)); attempts++) {
       this.moveOn();
-      if (tried >= this.#endpoints.count) throw new RpcError(Code.UNAVAILABLE, "no endpoint can be reached");
+      if (attempts >= this.#endpoints.count) throw new RpcError(Code.UNAVAILABLE, "no endpoint can be reached");
     }
     await this.#login.ready();
   }
 
   /** Goes on to the next endpoint: for a caller who sees that this one is of no use. */
   moveOn(): void {
-    this.#endpoints.leave(this.#endpoints.current);
+    this.#endpoints.failOver(this.#endpoints.current);
   }
 
   /** Makes the next call log in again: for a caller who was told by a stream that the token is refused. */
@@ -124,12 +124,12 @@ function serviceCalls<M extends GenServiceMethods>(
   connection: Connection,
   service: GenService<M>,
 ): Calls<GenService<M>> {
-  const calls = service.methods.map((method) => [method.localName, callOf(connection, method)] as const);
+  const calls = service.methods.map((method) => [method.localName, makeCall(connection, method)] as const);
   return Object.fromEntries(calls) as Calls<GenService<M>>;
 }
 
-function callOf({ endpoints, login }: Connection, method: DescMethod): unknown {
-  const codec = codecOf(method);
+function makeCall({ endpoints, login }: Connection, method: DescMethod): unknown {
+  const codec = methodCodec(method);
   switch (method.methodKind) {
     case "unary":
       if (codec.path === AUTHENTICATE) {
@@ -140,11 +140,11 @@ function callOf({ endpoints, login }: Connection, method: DescMethod): unknown {
         login.call((token) => callUnary(endpoints, codec, request, withToken(options, token)));
     case "server_streaming":
       return (request: MessageInitShape<DescMessage>, options: CallOptions = {}) =>
-        tellingLogin(login, callServerStream(endpoints, codec, request, withToken(options, login.metadata)));
+        withTokenInvalidation(login, callServerStream(endpoints, codec, request, withToken(options, login.metadata)));
     case "client_streaming":
     case "bidi_streaming":
       return (options: CallOptions = {}) =>
-        tellingLogin(login, callDuplexStream(endpoints, codec, withToken(options, login.metadata)));
+        withTokenInvalidation(login, callDuplexStream(endpoints, codec, withToken(options, login.metadata)));
     default:
       return unreachable(method as never);
   }
@@ -155,12 +155,12 @@ function withToken(options: CallOptions, token: CallOptions["metadata"]): CallOp
 }
 
 /** The stream, whose end makes the next call log in again if it was the token that was refused. */
-function tellingLogin<S extends ResponseStream<unknown>>(login: Login, stream: S): S {
+function withTokenInvalidation<S extends ResponseStream<unknown>>(login: Login, stream: S): S {
   const iterate = async function* (): AsyncGenerator<unknown> {
     try {
       yield* stream;
     } catch (error) {
-      if (isTokenRefusal(error)) login.forget();
+      if (isTokenRejection(error)) login.forget();
       throw error;
     }
   };

@@ -11,8 +11,8 @@ import type {
 import { RpcError } from "../rpc/status.ts";
 import type { CallOptions, ResponseStream } from "./calls.ts";
 import type { KeptLease, LeaseClient } from "./kept-lease.ts";
-import { waitForTurn, type TurnOptions } from "./leased-turn.ts";
-import { resumed } from "./resumed.ts";
+import { acquireWithLease, type TurnOptions } from "./leased-turn.ts";
+import { resumingStream } from "./resumed.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
 /** What elections need of a client. */
@@ -51,21 +51,21 @@ export async function campaign(
   options: TurnOptions = {},
   timing: Timing = realTiming,
 ): Promise<Leadership> {
-  const request = { name: bytes(name), value: bytes(value) };
-  const ask = (lease: bigint, call: CallOptions): Promise<CampaignResponse> =>
-    client.election.campaign({ ...request, lease }, call);
-  const { lease, answer } = await waitForTurn(client, options, ask, timing);
-  return leadership(client, lease, answer.leader);
+  const request = { name: encodeUtf8(name), value: encodeUtf8(value) };
+  const sendCampaign = (lease: bigint, callOptions: CallOptions): Promise<CampaignResponse> =>
+    client.election.campaign({ ...request, lease }, callOptions);
+  const { lease, response } = await acquireWithLease(client, options, sendCampaign, timing);
+  return makeLeadership(client, lease, response.leader);
 }
 
-function leadership(client: ElectionClient, lease: KeptLease, leader: LeaderKey | undefined): Leadership {
+function makeLeadership(client: ElectionClient, lease: KeptLease, leader: LeaderKey | undefined): Leadership {
   // With its lease goes the candidate's key.
   const resign = (): Promise<void> => lease.revoke();
   return {
     leaseId: lease.id,
     lost: lease.lost,
     proclaim: async (value) => {
-      await client.election.proclaim({ ...(leader && { leader }), value: bytes(value) });
+      await client.election.proclaim({ ...(leader && { leader }), value: encodeUtf8(value) });
     },
     resign,
     [Symbol.asyncDispose]: resign,
@@ -78,7 +78,7 @@ const NO_LEADER = "election: no leader";
 /** Who leads now; undefined if nobody does. */
 export async function currentLeader(client: ElectionClient, name: string): Promise<Leader | undefined> {
   try {
-    return leaderOf((await client.election.leader({ name: bytes(name) })).kv);
+    return toLeader((await client.election.leader({ name: encodeUtf8(name) })).kv);
   } catch (error) {
     if (error instanceof RpcError && error.message.includes(NO_LEADER)) return undefined;
     throw error;
@@ -93,7 +93,7 @@ export async function* observeLeaders(
   timing: Timing = realTiming,
 ): AsyncGenerator<Leader, void> {
   let lastRevision = 0;
-  yield* resumed({ client, timing, signal }, async function* () {
+  yield* resumingStream({ client, timing, signal }, async function* () {
     for await (const leader of observeOnce(client, name, signal)) {
       // A new connection begins with the leader that was told already.
       if (leader.revision <= lastRevision) continue;
@@ -105,12 +105,12 @@ export async function* observeLeaders(
 
 /** The leaders that one connection tells of. */
 async function* observeOnce(client: ElectionClient, name: string, signal?: AbortSignal): AsyncGenerator<Leader, void> {
-  const stream = client.election.observe({ name: bytes(name) });
+  const stream = client.election.observe({ name: encodeUtf8(name) });
   const cancel = (): void => stream.cancel();
   signal?.addEventListener("abort", cancel);
   try {
     for await (const { kv } of stream) {
-      const leader = leaderOf(kv);
+      const leader = toLeader(kv);
       if (leader) yield leader;
     }
   } finally {
@@ -119,11 +119,11 @@ async function* observeOnce(client: ElectionClient, name: string, signal?: Abort
   }
 }
 
-function leaderOf(kv: KeyValue | undefined): Leader | undefined {
+function toLeader(kv: KeyValue | undefined): Leader | undefined {
   if (kv === undefined) return undefined;
   return { value: new TextDecoder().decode(kv.value), leaseId: kv.lease, revision: Number(kv.modRevision) };
 }
 
-function bytes(text: string): Uint8Array {
+function encodeUtf8(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }

@@ -49,13 +49,13 @@ export class Endpoints {
     };
     this.#channels = endpoints.map((endpoint) => {
       const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !/^(http|unix):/.test(endpoint));
-      const target = targetOf(endpoint);
+      const target = grpcTarget(endpoint);
       // grpc-js would send even these to $https_proxy. Go's clients never do.
-      const routed = LOOPBACK.test(hostOf(target)) ? { ...common, "grpc.enable_http_proxy": 0 } : common;
-      if (!isSecure) return new Channel(target, credentials.createInsecure(), routed);
-      const name = tls?.serverName ?? hostOf(target);
-      const askedFor = isIP(name) === 0 ? name : NO_SERVER_NAME;
-      const options = { ...routed, "grpc.ssl_target_name_override": askedFor };
+      const channelOptions = LOOPBACK.test(parseHost(target)) ? { ...common, "grpc.enable_http_proxy": 0 } : common;
+      if (!isSecure) return new Channel(target, credentials.createInsecure(), channelOptions);
+      const name = tls?.serverName ?? parseHost(target);
+      const sniName = isIP(name) === 0 ? name : NO_SERVER_NAME;
+      const options = { ...channelOptions, "grpc.ssl_target_name_override": sniName };
       return new Channel(target, channelCredentials(tls ?? {}, name), options);
     });
   }
@@ -72,7 +72,7 @@ export class Endpoints {
    * Waits until a connection is there or is refused; resolves with false if neither happens in time. An address where
    * nobody answers would otherwise use up the time of the whole call.
    */
-  static async hasAnswered(channel: Channel, timeoutMs: number): Promise<boolean> {
+  static async waitForDialResult(channel: Channel, timeoutMs: number): Promise<boolean> {
     const deadline = Date.now() + timeoutMs;
     for (;;) {
       const state = channel.getChannel().getConnectivityState(true);
@@ -87,12 +87,12 @@ export class Endpoints {
   /** Whether the current one is connected now; waits as long as it takes to know, but not longer than this. */
   async isConnected(timeoutMs: number): Promise<boolean> {
     const channel = this.current;
-    await Endpoints.hasAnswered(channel, timeoutMs);
+    await Endpoints.waitForDialResult(channel, timeoutMs);
     return channel.getChannel().getConnectivityState(true) === connectivityState.READY;
   }
 
   /** Goes on to the next one, unless another call that failed here has done so already. */
-  leave(failed: Channel): void {
+  failOver(failed: Channel): void {
     if (failed === this.current) this.#current = (this.#current + 1) % this.#channels.length;
   }
 
@@ -101,14 +101,14 @@ export class Endpoints {
   }
 }
 
-function targetOf(endpoint: string): string {
+function grpcTarget(endpoint: string): string {
   const [, scheme = "", rest = ""] = /^(https?|unixs?):\/\/(.*)$/.exec(endpoint) ?? [];
   if (scheme.startsWith("unix")) return `unix:${rest}`;
   return scheme === "" ? endpoint : rest.replace(/\/$/, "");
 }
 
 /** The host of `host:port`, of `[address]:port`, or all of it. */
-function hostOf(target: string): string {
+function parseHost(target: string): string {
   const [, bracketed, plain] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
   return bracketed ?? plain ?? target;
 }

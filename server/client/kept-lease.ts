@@ -9,7 +9,7 @@ import type {
 import { Code, RpcError } from "../rpc/status.ts";
 import { Backoff } from "./backoff.ts";
 import type { CallOptions, DuplexStream } from "./calls.ts";
-import { isPassing } from "./passing-failure.ts";
+import { isTransientFailure } from "./passing-failure.ts";
 import { renewalPeriodMs } from "./renewal-period.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
@@ -43,16 +43,16 @@ export class KeptLease {
   readonly ttlSeconds: number;
   readonly #client: LeaseClient;
   readonly #timing: Timing;
-  readonly #end = new AbortController();
+  readonly #lostController = new AbortController();
   /** The lease lives at least until here. */
   #aliveUntilMs: number;
 
-  private constructor(client: LeaseClient, timing: Timing, grant: LeaseGrantResponse, askedMs: number) {
+  private constructor(client: LeaseClient, timing: Timing, grant: LeaseGrantResponse, sentAtMs: number) {
     this.#client = client;
     this.#timing = timing;
     this.id = grant.ID;
     this.ttlSeconds = Number(grant.TTL);
-    this.#aliveUntilMs = askedMs + this.ttlSeconds * 1000;
+    this.#aliveUntilMs = sentAtMs + this.ttlSeconds * 1000;
     void this.#keepAlive();
     void this.#watchDeadline();
   }
@@ -63,20 +63,20 @@ export class KeptLease {
     { ttlSeconds, id = 0n }: LeaseOptions,
     timing: Timing = realTiming,
   ): Promise<KeptLease> {
-    const askedMs = timing.nowMs();
+    const sentAtMs = timing.nowMs();
     const grant = await client.lease.leaseGrant({ TTL: BigInt(ttlSeconds), ID: id });
     if (grant.error !== "") throw new RpcError(Code.UNKNOWN, grant.error);
-    return new KeptLease(client, timing, grant, askedMs);
+    return new KeptLease(client, timing, grant, sentAtMs);
   }
 
   /** Aborted, with the reason, when the lease has ended or must be taken to have ended. */
   get lost(): AbortSignal {
-    return this.#end.signal;
+    return this.#lostController.signal;
   }
 
   /** Ends the lease and deletes the keys that are attached to it. */
   async revoke(): Promise<void> {
-    this.#finish("the lease was revoked");
+    this.#markLost("the lease was revoked");
     try {
       await this.#client.lease.leaseRevoke({ ID: this.id });
     } catch (error) {
@@ -87,18 +87,18 @@ export class KeptLease {
 
   /** Keeps it alive no more; it ends by itself after its time to live. */
   stop(): void {
-    this.#finish("the client has stopped renewing the lease");
+    this.#markLost("the client has stopped renewing the lease");
   }
 
-  #finish(reason: string): void {
-    if (!this.lost.aborted) this.#end.abort(new Error(reason));
+  #markLost(reason: string): void {
+    if (!this.lost.aborted) this.#lostController.abort(new Error(reason));
   }
 
   async #watchDeadline(): Promise<void> {
     while (!this.lost.aborted) {
-      const leftMs = this.#aliveUntilMs - this.#timing.nowMs();
-      if (leftMs <= 0) return this.#finish("the lease has expired: no server responded to a renewal in time");
-      await this.#timing.sleep(leftMs, this.lost);
+      const remainingMs = this.#aliveUntilMs - this.#timing.nowMs();
+      if (remainingMs <= 0) return this.#markLost("the lease has expired: no server responded to a renewal in time");
+      await this.#timing.sleep(remainingMs, this.lost);
     }
   }
 
@@ -108,9 +108,9 @@ export class KeptLease {
     while (!this.lost.aborted) {
       try {
         await this.#client.connect();
-        await this.#keepAliveOnce(() => backoff.reset());
+        await this.#renewOnOneStream(() => backoff.reset());
       } catch (error) {
-        if (!isPassing(error)) return this.#finish(`the lease cannot be kept alive: ${String(error)}`);
+        if (!isTransientFailure(error)) return this.#markLost(`the lease cannot be kept alive: ${String(error)}`);
       }
       await this.#timing.sleep(backoff.next(), this.lost);
     }
@@ -121,20 +121,20 @@ export class KeptLease {
   }
 
   /** Asks and waits, in turns, on one connection; ends when that does not answer in time. */
-  async #keepAliveOnce(onAnswer: () => void): Promise<void> {
+  async #renewOnOneStream(onRenewed: () => void): Promise<void> {
     const stream = this.#client.lease.leaseKeepAlive();
     const cancel = (): void => stream.cancel();
     this.lost.addEventListener("abort", cancel);
     try {
-      const answers = stream[Symbol.asyncIterator]();
+      const responses = stream[Symbol.asyncIterator]();
       while (!this.lost.aborted) {
-        const askedMs = this.#timing.nowMs();
+        const sentAtMs = this.#timing.nowMs();
         await stream.send({ ID: this.id });
-        const answer = await this.#answerInTime(answers, stream);
-        if (answer === undefined) return;
-        if (answer.TTL <= 0n) return this.#finish("the lease has expired or was revoked");
-        this.#aliveUntilMs = askedMs + Number(answer.TTL) * 1000;
-        onAnswer();
+        const response = await this.#nextResponse(responses, stream);
+        if (response === undefined) return;
+        if (response.TTL <= 0n) return this.#markLost("the lease has expired or was revoked");
+        this.#aliveUntilMs = sentAtMs + Number(response.TTL) * 1000;
+        onRenewed();
         await this.#timing.sleep(this.#periodMs, this.lost);
       }
     } finally {
@@ -144,21 +144,21 @@ export class KeptLease {
   }
 
   /** Undefined if the connection has ended, or is of no use: then the next endpoint's turn has come. */
-  async #answerInTime(
-    answers: AsyncIterator<LeaseKeepAliveResponse>,
+  async #nextResponse(
+    responses: AsyncIterator<LeaseKeepAliveResponse>,
     stream: { cancel(): void },
   ): Promise<LeaseKeepAliveResponse | undefined> {
-    const answered = new AbortController();
-    void this.#timing.sleep(this.#periodMs, answered.signal).then(() => {
-      if (answered.signal.aborted) return;
+    const timeoutController = new AbortController();
+    void this.#timing.sleep(this.#periodMs, timeoutController.signal).then(() => {
+      if (timeoutController.signal.aborted) return;
       this.#client.moveOn();
       stream.cancel();
     });
     try {
-      const { done, value } = await answers.next();
+      const { done, value } = await responses.next();
       return done === true ? undefined : value;
     } finally {
-      answered.abort();
+      timeoutController.abort();
     }
   }
 }

@@ -5,7 +5,7 @@ import type { Client } from "./client.ts";
 import { CompactedError } from "./compacted-error.ts";
 import { Entry } from "./entry.ts";
 import { prefixEnd } from "./key-range-end.ts";
-import { compareOf, requestOpOf, valueBytes, type KeyNames, type Transaction } from "./transaction.ts";
+import { toCompare, toRequestOp, valueBytes, type KeyEncoder, type Transaction } from "./transaction.ts";
 import { watchChanges } from "./watch-changes.ts";
 
 export interface ReadOptions {
@@ -67,15 +67,15 @@ export class KeySpace {
   readonly #client: Client;
   readonly #prefix: string;
   readonly #prefixBytes: number;
-  readonly #names: KeyNames;
+  readonly #keyEncoder: KeyEncoder;
 
   constructor(client: Client, prefix = "") {
     this.#client = client;
     this.#prefix = prefix;
     this.#prefixBytes = valueBytes(prefix).length;
-    this.#names = {
-      bytesOf: (key) => valueBytes(prefix + key),
-      rangeOf: (under) => {
+    this.#keyEncoder = {
+      encodeKey: (key) => valueBytes(prefix + key),
+      prefixRange: (under) => {
         const key = valueBytes(prefix + under);
         // No key is empty; the range of all begins with the smallest that there can be.
         return key.length === 0
@@ -91,37 +91,41 @@ export class KeySpace {
   }
 
   async get(key: string, options: ReadOptions = {}): Promise<Entry | undefined> {
-    return (await this.#range({ key: this.#names.bytesOf(key) }, options)).entries[0];
+    return (await this.#range({ key: this.#keyEncoder.encodeKey(key) }, options)).entries[0];
   }
 
   /** The entries whose keys begin with a prefix, by key; all of them for "". */
   list(under = "", { limit = 0, ...options }: ListOptions = {}): Promise<Listing> {
-    return this.#range({ ...this.#names.rangeOf(under), limit: BigInt(limit) }, options);
+    return this.#range({ ...this.#keyEncoder.prefixRange(under), limit: BigInt(limit) }, options);
   }
 
   /** Writes, and tells the revision of it. */
   async put(key: string, value: string | Uint8Array, { leaseId = 0n }: { leaseId?: bigint } = {}): Promise<number> {
-    const request = { key: this.#names.bytesOf(key), value: valueBytes(value), lease: leaseId };
+    const request = { key: this.#keyEncoder.encodeKey(key), value: valueBytes(value), lease: leaseId };
     return Number((await this.#client.kv.put(request)).header?.revision);
   }
 
   /** Whether there was one. */
   async delete(key: string): Promise<boolean> {
-    return (await this.#client.kv.deleteRange({ key: this.#names.bytesOf(key) })).deleted > 0n;
+    return (await this.#client.kv.deleteRange({ key: this.#keyEncoder.encodeKey(key) })).deleted > 0n;
   }
 
   /** Deletes what begins with a prefix, and tells how many that were. */
   async deleteUnder(under: string): Promise<number> {
-    return Number((await this.#client.kv.deleteRange(this.#names.rangeOf(under))).deleted);
+    return Number((await this.#client.kv.deleteRange(this.#keyEncoder.prefixRange(under))).deleted);
   }
 
   async transact({ when = [], do: operations = [], otherwise = [] }: Transaction): Promise<TransactionResult> {
     const { succeeded, header, responses } = await this.#client.kv.txn({
-      compare: when.map((condition) => compareOf(condition, this.#names)),
-      success: operations.map((operation) => requestOpOf(operation, this.#names)),
-      failure: otherwise.map((operation) => requestOpOf(operation, this.#names)),
+      compare: when.map((condition) => toCompare(condition, this.#keyEncoder)),
+      success: operations.map((operation) => toRequestOp(operation, this.#keyEncoder)),
+      failure: otherwise.map((operation) => toRequestOp(operation, this.#keyEncoder)),
     });
-    return { succeeded, revision: Number(header?.revision), found: responses.flatMap((each) => this.#found(each)) };
+    return {
+      succeeded,
+      revision: Number(header?.revision),
+      found: responses.flatMap((response) => this.#toEntries(response)),
+    };
   }
 
   /**
@@ -130,7 +134,7 @@ export class KeySpace {
    */
   async *watch(options: WatchKeysOptions = {}): AsyncGenerator<Changes, void> {
     const { key, under = "", fromRevision, withPrevious = false, withProgress = false, signal } = options;
-    const range = key === undefined ? this.#names.rangeOf(under) : { key: this.#names.bytesOf(key) };
+    const range = key === undefined ? this.#keyEncoder.prefixRange(under) : { key: this.#keyEncoder.encodeKey(key) };
     const batches = watchChanges(this.#client, {
       ...range,
       ...(fromRevision !== undefined && { startRevision: fromRevision }),
@@ -139,7 +143,7 @@ export class KeySpace {
       ...(signal && { signal }),
     });
     for await (const { revision, events } of batches) {
-      yield { revision, changes: events.map((event) => this.#change(event)) };
+      yield { revision, changes: events.map((event) => this.#toChange(event)) };
     }
   }
 
@@ -148,26 +152,26 @@ export class KeySpace {
     { revision = 0, isSerializable = false }: ReadOptions,
   ): Promise<Listing> {
     try {
-      const answer = await this.#client.kv.range({
+      const response = await this.#client.kv.range({
         ...request,
         revision: BigInt(revision),
         serializable: isSerializable,
       });
-      const entries = answer.kvs.map((kv) => new Entry(kv, this.#prefixBytes));
-      return { entries, revision: Number(answer.header?.revision), hasMore: answer.more };
+      const entries = response.kvs.map((kv) => new Entry(kv, this.#prefixBytes));
+      return { entries, revision: Number(response.header?.revision), hasMore: response.more };
     } catch (error) {
       if (!isCompacted(error)) throw error;
       throw new CompactedError(undefined, { cause: error });
     }
   }
 
-  #found({ response }: ResponseOp): readonly (Entry | undefined)[] {
+  #toEntries({ response }: ResponseOp): readonly (Entry | undefined)[] {
     if (response.case !== "responseRange") return [];
     const [kv] = response.value.kvs;
     return [kv && new Entry(kv, this.#prefixBytes)];
   }
 
-  #change({ type, kv, prevKv }: Event): Change {
+  #toChange({ type, kv, prevKv }: Event): Change {
     if (kv === undefined)
       throw new TypeError(
         "the server sent a watch event without a key: check that the endpoint serves the etcd v3 API",

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { LockRequestSchema, LockResponse } from "../proto/gen/v3lock_pb.js";
 import type { CallOptions } from "./calls.ts";
 import type { LeaseClient } from "./kept-lease.ts";
-import { waitForTurn, type TurnOptions } from "./leased-turn.ts";
+import { acquireWithLease, type TurnOptions } from "./leased-turn.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
 /** What a lock needs of a client. */
@@ -29,11 +29,11 @@ export async function acquireLock(
   options: TurnOptions = {},
   timing: Timing = realTiming,
 ): Promise<HeldLock> {
-  const bytes = new TextEncoder().encode(name);
-  const ask = (lease: bigint, call: CallOptions): Promise<LockResponse> =>
-    client.lock.lock({ name: bytes, lease }, call);
-  const { lease, answer } = await waitForTurn(client, options, ask, timing);
+  const nameBytes = new TextEncoder().encode(name);
+  const sendLock = (lease: bigint, callOptions: CallOptions): Promise<LockResponse> =>
+    client.lock.lock({ name: nameBytes, lease }, callOptions);
+  const { lease, response } = await acquireWithLease(client, options, sendLock, timing);
   // With its lease goes the lock's key.
   const release = (): Promise<void> => lease.revoke();
-  return { key: answer.key, leaseId: lease.id, lost: lease.lost, release, [Symbol.asyncDispose]: release };
+  return { key: response.key, leaseId: lease.id, lost: lease.lost, release, [Symbol.asyncDispose]: release };
 }

@@ -1,5 +1,5 @@
 import { RpcError } from "../rpc/status.ts";
-import { isTokenRefusal } from "./passing-failure.ts";
+import { isTokenRejection } from "./passing-failure.ts";
 
 /** Who calls: what `etcdctl --user name:password` gives. */
 export interface UserLogin {
@@ -10,14 +10,14 @@ export interface UserLogin {
 /** The metadata of a call by which the server knows the caller. */
 export type CallMetadata = Readonly<Record<string, string>>;
 
-const NONE: CallMetadata = {};
+const NO_METADATA: CallMetadata = {};
 
 /** What a cluster says to a login while authentication is off: it asks nobody who they are. */
-const NOT_ENABLED = "etcdserver: authentication is not enabled";
+const AUTH_NOT_ENABLED = "etcdserver: authentication is not enabled";
 /** And to a call without a token once it is on. */
-const NOBODY = "etcdserver: user name is empty";
+const USER_NAME_EMPTY = "etcdserver: user name is empty";
 /** When users or roles changed between the look at who calls and the answer. */
-const USERS_CHANGED = "etcdserver: revision of auth store is old";
+const AUTH_REVISION_OLD = "etcdserver: revision of auth store is old";
 
 /**
  * The token of a user: fetched when it is first needed, and anew when a server refuses it, which it does when the token
@@ -26,7 +26,7 @@ const USERS_CHANGED = "etcdserver: revision of auth store is old";
 export class Login {
   readonly #authenticate: (() => Promise<string>) | undefined;
   #token: Promise<string> | undefined;
-  #metadata: CallMetadata = NONE;
+  #metadata: CallMetadata = NO_METADATA;
 
   /** Without a way to authenticate, calls carry no token. */
   constructor(authenticate: (() => Promise<string>) | undefined) {
@@ -40,16 +40,16 @@ export class Login {
 
   /** Logs in unless that was done. All that wait share one login. */
   async ready(): Promise<CallMetadata> {
-    if (this.#authenticate === undefined) return NONE;
-    const asked = (this.#token ??= this.#authenticate());
+    if (this.#authenticate === undefined) return NO_METADATA;
+    const pendingToken = (this.#token ??= this.#authenticate());
     try {
-      const metadata = { token: await asked };
-      if (asked === this.#token) this.#metadata = metadata;
+      const metadata = { token: await pendingToken };
+      if (pendingToken === this.#token) this.#metadata = metadata;
       return metadata;
     } catch (error) {
-      if (asked === this.#token) this.forget();
+      if (pendingToken === this.#token) this.forget();
       // The next call asks again: it may be switched on at any time.
-      if (says(error, NOT_ENABLED)) return NONE;
+      if (hasMessage(error, AUTH_NOT_ENABLED)) return NO_METADATA;
       throw error;
     }
   }
@@ -57,26 +57,26 @@ export class Login {
   /** The next call logs in again. */
   forget(): void {
     this.#token = undefined;
-    this.#metadata = NONE;
+    this.#metadata = NO_METADATA;
   }
 
   /** Makes a call with the token; once more with a new one if this one is refused, for then nothing has happened. */
-  async call<T>(make: (metadata: CallMetadata) => Promise<T>): Promise<T> {
+  async call<T>(send: (metadata: CallMetadata) => Promise<T>): Promise<T> {
     const metadata = await this.ready();
     try {
-      return await make(metadata);
+      return await send(metadata);
     } catch (error) {
       // A certificate is looked at anew with each call, and nothing has happened.
-      if (this.#authenticate === undefined && says(error, USERS_CHANGED)) return make(metadata);
-      const isRefused = isTokenRefusal(error) || (metadata === NONE && says(error, NOBODY));
-      if (this.#authenticate === undefined || !isRefused) throw error;
+      if (this.#authenticate === undefined && hasMessage(error, AUTH_REVISION_OLD)) return send(metadata);
+      const isRejected = isTokenRejection(error) || (metadata === NO_METADATA && hasMessage(error, USER_NAME_EMPTY));
+      if (this.#authenticate === undefined || !isRejected) throw error;
       // Another call may have renewed it in the meantime.
       if (this.#metadata === metadata || this.#metadata["token"] === metadata["token"]) this.forget();
-      return make(await this.ready());
+      return send(await this.ready());
     }
   }
 }
 
-function says(error: unknown, text: string): boolean {
+function hasMessage(error: unknown, text: string): boolean {
   return error instanceof RpcError && error.message === text;
 }

@@ -1,7 +1,7 @@
 import { Code, type RpcError } from "../rpc/status.ts";
 
 /** Methods that change nothing: trying them again is always safe. Txn is among the others, whatever is in it. */
-const READS = new Set([
+const READ_METHODS = new Set([
   "/etcdserverpb.KV/Range",
   "/etcdserverpb.Lease/LeaseTimeToLive",
   "/etcdserverpb.Lease/LeaseLeases",
@@ -18,13 +18,13 @@ const REFUSED_BY_LEARNER = "rpc not supported for learner";
 
 /** Methods that change nothing: a member that stays silent may be left for another one before the deadline. */
 export function isRead(path: string): boolean {
-  return READS.has(path);
+  return READ_METHODS.has(path);
 }
 
 /** Whether another endpoint may be asked: a change only if it cannot have happened. */
-export function mayRetry(path: string, error: RpcError, isEachAsked: boolean): boolean {
-  if (error.message.endsWith(REFUSED_BY_LEARNER)) return !isEachAsked;
-  if (error.code === Code.DEADLINE_EXCEEDED) return READS.has(path);
+export function mayRetry(path: string, error: RpcError, hasTriedAllEndpoints: boolean): boolean {
+  if (error.message.endsWith(REFUSED_BY_LEARNER)) return !hasTriedAllEndpoints;
+  if (error.code === Code.DEADLINE_EXCEEDED) return READ_METHODS.has(path);
   if (error.code !== Code.UNAVAILABLE) return false;
-  return READS.has(path) || NEVER_SENT.test(error.message);
+  return READ_METHODS.has(path) || NEVER_SENT.test(error.message);
 }

@@ -14,12 +14,12 @@ export const realTiming: Timing = {
   sleep: (ms, signal) =>
     new Promise((resolve) => {
       if (signal?.aborted === true) return resolve();
-      const end = (): void => {
+      const finish = (): void => {
         timer.cancel();
-        signal?.removeEventListener("abort", end);
+        signal?.removeEventListener("abort", finish);
         resolve();
       };
-      const timer = after(ms, end);
-      signal?.addEventListener("abort", end);
+      const timer = after(ms, finish);
+      signal?.addEventListener("abort", finish);
     }),
 };

@@ -29,14 +29,14 @@ export interface Transaction {
 }
 
 /** How the names of a key space are written on the wire. */
-export interface KeyNames {
-  readonly bytesOf: (key: string) => Uint8Array;
-  readonly rangeOf: (prefix: string) => { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+export interface KeyEncoder {
+  readonly encodeKey: (key: string) => Uint8Array;
+  readonly prefixRange: (prefix: string) => { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 }
 
 /** A condition on the wire. */
-export function compareOf(condition: Condition, { bytesOf }: KeyNames): MessageInitShape<typeof CompareSchema> {
-  const key = bytesOf(condition.key);
+export function toCompare(condition: Condition, { encodeKey }: KeyEncoder): MessageInitShape<typeof CompareSchema> {
+  const key = encodeKey(condition.key);
   if ("exists" in condition) {
     const result = condition.exists ? Result.GREATER : Result.EQUAL;
     return { key, result, target: Target.CREATE, targetUnion: { case: "createRevision", value: 0n } };
@@ -50,20 +50,20 @@ export function compareOf(condition: Condition, { bytesOf }: KeyNames): MessageI
 }
 
 /** An operation on the wire. */
-export function requestOpOf(operation: Operation, names: KeyNames): MessageInitShape<typeof RequestOpSchema> {
-  const { bytesOf, rangeOf } = names;
+export function toRequestOp(operation: Operation, keyEncoder: KeyEncoder): MessageInitShape<typeof RequestOpSchema> {
+  const { encodeKey, prefixRange } = keyEncoder;
   if ("put" in operation) {
     const { put, value, leaseId = 0n } = operation;
-    const request = { key: bytesOf(put), value: valueBytes(value), lease: leaseId };
+    const request = { key: encodeKey(put), value: valueBytes(value), lease: leaseId };
     return { request: { case: "requestPut", value: request } };
   }
   if ("delete" in operation) {
-    return { request: { case: "requestDeleteRange", value: { key: bytesOf(operation.delete) } } };
+    return { request: { case: "requestDeleteRange", value: { key: encodeKey(operation.delete) } } };
   }
   if ("deleteUnder" in operation) {
-    return { request: { case: "requestDeleteRange", value: rangeOf(operation.deleteUnder) } };
+    return { request: { case: "requestDeleteRange", value: prefixRange(operation.deleteUnder) } };
   }
-  return { request: { case: "requestRange", value: { key: bytesOf(operation.get) } } };
+  return { request: { case: "requestRange", value: { key: encodeKey(operation.get) } } };
 }
 
 /** Texts are UTF-8. */

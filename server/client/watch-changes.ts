@@ -3,8 +3,8 @@ import type { Event } from "../proto/gen/kv_pb.js";
 import type { WatchCreateRequest_FilterType, WatchRequestSchema, WatchResponse } from "../proto/gen/rpc_pb.js";
 import type { CallOptions, DuplexStream } from "./calls.ts";
 import { CompactedError } from "./compacted-error.ts";
-import { isTokenRefusal } from "./passing-failure.ts";
-import { resumed } from "./resumed.ts";
+import { isTokenRejection } from "./passing-failure.ts";
+import { resumingStream } from "./resumed.ts";
 import { realTiming, type Timing } from "./timing.ts";
 import { nextRevisionAfter } from "./watch-position.ts";
 import { WatchRefusedError } from "./watch-refused-error.ts";
@@ -55,7 +55,7 @@ export async function* watchChanges(
   timing: Timing = realTiming,
 ): AsyncGenerator<WatchBatch, void> {
   const position: Position = { next: BigInt(options.startRevision ?? 0) };
-  yield* resumed({ client, timing, signal: options.signal }, () => watchOnce(client, options, position));
+  yield* resumingStream({ client, timing, signal: options.signal }, () => watchOnce(client, options, position));
 }
 
 /** How far a watch has come: where the next one has to begin. */
@@ -77,23 +77,23 @@ async function* watchOnce(
     if (signal?.aborted === true) return;
     await stream.send({ requestUnion: { case: "createRequest", value: createRequest(options, position) } });
     /** A revision with very many events comes in pieces; it counts as seen when all of them are there. */
-    let pieces: Event[] = [];
-    for await (const answer of stream) {
-      const revision = Number(answer.header?.revision ?? 0n);
-      position.next = nextRevisionAfter(answer, position.next);
-      if (answer.compactRevision !== 0n) throw new CompactedError(Number(answer.compactRevision));
-      if (answer.created && !answer.canceled) {
+    let pendingEvents: Event[] = [];
+    for await (const response of stream) {
+      const revision = Number(response.header?.revision ?? 0n);
+      position.next = nextRevisionAfter(response, position.next);
+      if (response.compactRevision !== 0n) throw new CompactedError(Number(response.compactRevision));
+      if (response.created && !response.canceled) {
         yield undefined;
-      } else if (answer.canceled) {
-        if (!isTokenRefusal(answer.cancelReason)) throw new WatchRefusedError(answer.cancelReason);
+      } else if (response.canceled) {
+        if (!isTokenRejection(response.cancelReason)) throw new WatchRefusedError(response.cancelReason);
         return client.forgetLogin();
-      } else if (answer.events.length === 0) {
+      } else if (response.events.length === 0) {
         if (options.progressNotify === true) yield { revision, events: [] };
       } else {
-        pieces = [...pieces, ...answer.events];
-        if (answer.fragment) continue;
-        const events = pieces;
-        pieces = [];
+        pendingEvents = [...pendingEvents, ...response.events];
+        if (response.fragment) continue;
+        const events = pendingEvents;
+        pendingEvents = [];
         yield { revision: Number(events.at(-1)?.kv?.modRevision ?? 0n), events };
       }
     }

@@ -1,7 +1,7 @@
 import type { WatchResponse } from "../proto/gen/rpc_pb.js";
 
 /** What a response tells of how far its watch has come. */
-type Progressing = Pick<WatchResponse, "header" | "events" | "created" | "canceled" | "compactRevision" | "fragment">;
+type WatchProgress = Pick<WatchResponse, "header" | "events" | "created" | "canceled" | "compactRevision" | "fragment">;
 
 /** Where a watch begins that is to see what comes next: it learns its first revision when it is made. */
 export const FROM_NOW_ON = 0n;
@@ -20,13 +20,16 @@ export const FROM_NOW_ON = 0n;
  *   header is of the present, stays where it begins.
  * - The end of a watch, cancelled or compacted, moves nothing: nobody has seen what it leaves out.
  */
-export function nextRevisionAfter(response: Progressing, next: bigint): bigint {
-  const told = toldUpTo(response, next);
-  return told !== undefined && told >= next ? told + 1n : next;
+export function nextRevisionAfter(response: WatchProgress, next: bigint): bigint {
+  const delivered = deliveredUpTo(response, next);
+  return delivered !== undefined && delivered >= next ? delivered + 1n : next;
 }
 
 /** The last revision that is told with the response, if it says so. */
-function toldUpTo({ header, events, created, fragment, ...rest }: Progressing, next: bigint): bigint | undefined {
+function deliveredUpTo(
+  { header, events, created, fragment, ...rest }: WatchProgress,
+  next: bigint,
+): bigint | undefined {
   if (fragment) return undefined;
   const last = events.at(-1)?.kv?.modRevision;
   if (last !== undefined) return last;

@@ -41,7 +41,7 @@ export function planConfChange(
   if (context?.among && !isSameSet(context.among, votersOf(current))) throw new DomainError("members-changed");
   const plan = new Planner(current, context, leaving, maxLearners, isConfChangeV2(change));
   const steps = singles.map((single) => plan.step(single));
-  if (leavesNobody(current, steps)) throw new DomainError("not-enough-started");
+  if (removesAllVoters(current, steps)) throw new DomainError("not-enough-started");
   return steps;
 }
 
@@ -54,11 +54,11 @@ function isSameSet(a: readonly NodeId[], b: readonly NodeId[]): boolean {
   return a.length === b.length && a.every((id) => b.includes(id));
 }
 
-function leavesNobody(current: CurrentMembers, steps: readonly MemberStep[]): boolean {
+function removesAllVoters(current: CurrentMembers, steps: readonly MemberStep[]): boolean {
   const removed = steps.flatMap((step) => (step.kind === "remove" ? [step.id] : []));
-  const brings = steps.some((step) => step.kind === "promote" || (step.kind === "add" && !step.member.isLearner));
+  const addsVoter = steps.some((step) => step.kind === "promote" || (step.kind === "add" && !step.member.isLearner));
   const voters = votersOf(current);
-  return !brings && voters.length > 0 && voters.every((id) => removed.includes(id));
+  return !addsVoter && voters.length > 0 && voters.every((id) => removed.includes(id));
 }
 
 class Planner {
@@ -92,7 +92,7 @@ class Planner {
       case ConfChangeType.AddLearnerNode:
         return this.#context?.isPromote ? this.#promote(id) : this.#add(id, true);
       case ConfChangeType.RemoveNode:
-        this.#known(id);
+        this.#requireMember(id);
         return { kind: "remove", id };
       case ConfChangeType.UpdateNode:
         return this.#update(id);
@@ -108,7 +108,7 @@ class Planner {
   }
 
   #promote(id: NodeId): MemberStep {
-    const member = this.#known(id);
+    const member = this.#requireMember(id);
     if (!member.isLearner) throw new DomainError("member-not-learner");
     // A learner that shares its predecessor's URLs becomes a voter only as that one goes.
     this.#requireFreeUrls(member.peerUrls, id, undefined);
@@ -120,18 +120,18 @@ class Planner {
     const { member } = this.#contextOf(id);
     const replaces = member.isLearner ? member.replaces : undefined;
     this.#requireFreeUrls(member.peerUrls, id, replaces);
-    if (isLearner && member.isLearner) this.#requireRoomForLearner();
+    if (isLearner && member.isLearner) this.#checkLearnerLimit();
     return { kind: "add", member: { ...member, replaces } };
   }
 
   #update(id: NodeId): MemberStep {
-    const known = this.#known(id);
+    const existing = this.#requireMember(id);
     const { member } = this.#contextOf(id);
-    this.#requireFreeUrls(member.peerUrls, id, known.replaces);
-    return { kind: "update", member: { ...known, peerUrls: member.peerUrls } };
+    this.#requireFreeUrls(member.peerUrls, id, existing.replaces);
+    return { kind: "update", member: { ...existing, peerUrls: member.peerUrls } };
   }
 
-  #known(id: NodeId): Member {
+  #requireMember(id: NodeId): Member {
     const member = this.#current.member(id);
     if (!member) throw new DomainError("member-not-found");
     return member;
@@ -153,7 +153,7 @@ class Planner {
     }
   }
 
-  #requireRoomForLearner(): void {
+  #checkLearnerLimit(): void {
     const learners = this.#current.members.filter((member) => member.isLearner).length;
     if (learners >= this.#maxLearners) throw new DomainError("too-many-learners");
   }

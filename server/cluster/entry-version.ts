@@ -1,4 +1,4 @@
-import { isBefore, parseStored, STORAGE_VERSION_SINCE, type MinorVersion } from "../base/minor-version.ts";
+import { isBefore, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVersion } from "../base/minor-version.ts";
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 
@@ -20,7 +20,7 @@ export function versionNeeded({ type, data }: Entry): MinorVersion | undefined {
   if (type !== EntryType.Normal || data === undefined || !hasTag(data)) return undefined;
   const { downgradeVersionTest } = decodeEntryRequest(data);
   if (downgradeVersionTest === undefined) return undefined;
-  return newerOf(STORAGE_VERSION_SINCE, parseStored(downgradeVersionTest.ver));
+  return newerOf(STORAGE_VERSION_SINCE, parseStoredVersion(downgradeVersionTest.ver));
 }
 
 /** The newer of two, of which either may be none. */
@@ -30,8 +30,8 @@ export function newerOf(a: MinorVersion | undefined, b: MinorVersion | undefined
 
 function hasTag(data: Uint8Array): boolean {
   const [first, second, third] = DOWNGRADE_TEST_TAG;
-  for (let at = data.indexOf(first); at >= 0; at = data.indexOf(first, at + 1)) {
-    if (data[at + 1] === second && data[at + 2] === third) return true;
+  for (let offset = data.indexOf(first); offset >= 0; offset = data.indexOf(first, offset + 1)) {
+    if (data[offset + 1] === second && data[offset + 2] === third) return true;
   }
   return false;
 }

@@ -33,10 +33,10 @@ interface DowngradeJson {
  */
 export function memberJson(member: Member): string {
   const { id, peerUrls, isLearner, name, clientUrls, replaces, isLeaving } = member;
-  const fields = [`"id":${id}`, `"peerURLs":${list(peerUrls)}`];
+  const fields = [`"id":${id}`, `"peerURLs":${jsonStringArray(peerUrls)}`];
   if (isLearner) fields.push(`"isLearner":true`);
   if (name !== "") fields.push(`"name":${goJsonString(name)}`);
-  if (clientUrls.length > 0) fields.push(`"clientURLs":${list(clientUrls)}`);
+  if (clientUrls.length > 0) fields.push(`"clientURLs":${jsonStringArray(clientUrls)}`);
   if (replaces !== undefined) fields.push(`"replaces":${replaces}`);
   if (isLeaving) fields.push(`"isLeaving":true`);
   return `{${fields.join(",")}}`;
@@ -73,6 +73,6 @@ export function parseDowngrade(text: string): DowngradeInfo {
   return { targetVersion: json["target-version"] ?? "", isEnabled: json.enabled ?? false };
 }
 
-function list(texts: readonly string[]): string {
+function jsonStringArray(texts: readonly string[]): string {
   return `[${texts.map(goJsonString).join(",")}]`;
 }

@@ -91,20 +91,20 @@ export class Membership implements CurrentMembers {
       const isJoint = entersJoint(change);
       const facts = steps.flatMap((step) => {
         if (isJoint && step.kind === "remove" && !this.member(step.id)?.isLearner) return this.#startLeaving(step.id);
-        return [this.#take(step)];
+        return [this.#applyStep(step)];
       });
       return { effective: change, fault: undefined, facts };
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
-      return { effective: zeroed(change), fault: error.fault, facts: [] };
+      return { effective: withZeroedNodeIds(change), fault: error.fault, facts: [] };
     }
   }
 
   /** A member publishes its name and client URLs. Nothing happens if it is gone. */
   setAttributes(id: NodeId, name: string, clientUrls: readonly string[]): readonly MembershipFact[] {
-    const known = this.#members.get(id);
-    if (!known) return [];
-    const member = { ...known, name, clientUrls };
+    const existing = this.#members.get(id);
+    if (!existing) return [];
+    const member = { ...existing, name, clientUrls };
     this.#put(member);
     return [{ kind: "member-attributes-changed", member }];
   }
@@ -122,7 +122,7 @@ export class Membership implements CurrentMembers {
     return [{ kind: "downgrade-changed", downgrade }];
   }
 
-  #take(step: MemberStep): MembershipFact {
+  #applyStep(step: MemberStep): MembershipFact {
     switch (step.kind) {
       case "add":
         this.#put(step.member);
@@ -173,7 +173,7 @@ function entersJoint(change: ConfChange | ConfChangeV2): boolean {
 }
 
 /** Raft skips changes for node 0. */
-function zeroed<Change extends ConfChange | ConfChangeV2>(change: Change): Change {
+function withZeroedNodeIds<Change extends ConfChange | ConfChangeV2>(change: Change): Change {
   if (!isConfChangeV2(change)) return { ...change, nodeId: 0n };
   return { ...change, changes: change.changes.map(({ type }) => ({ type, nodeId: 0n })) };
 }

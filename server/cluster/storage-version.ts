@@ -1,11 +1,11 @@
 import {
   isBefore,
-  migrationRefusal,
-  parseStored,
+  validateMigrationPlan,
+  parseStoredVersion,
   storageVersionRow,
-  storedText,
-  UNSAID_STORAGE_VERSION,
-  updateRefusal,
+  formatStoredVersion,
+  IMPLICIT_STORAGE_VERSION,
+  validateStorageUpdate,
   type MinorVersion,
 } from "../base/minor-version.ts";
 import type { Term } from "../base/ids.ts";
@@ -40,7 +40,7 @@ export class StorageVersion {
   }
 
   load(row: string): void {
-    this.#row = parseStored(row) && row;
+    this.#row = parseStoredVersion(row) && row;
   }
 
   /** "3.6.0", as a snapshot says it of itself; 3.5 had no such row. */
@@ -51,18 +51,18 @@ export class StorageVersion {
   /** What the rows are taken for; undefined while that cannot be told. */
   get detected(): string | undefined {
     const current = this.#current;
-    return current && storedText(current);
+    return current && formatStoredVersion(current);
   }
 
   /** Why a member of this release cannot work with the rows, in etcd's words; undefined if it can. */
   get refusal(): string | undefined {
     const current = this.#current;
-    return current && migrationRefusal(current, this.#release, this.#release);
+    return current && validateMigrationPlan(current, this.#release, this.#release);
   }
 
   /** Whether the cluster's version is older than that of the rows: then it matters what the log needs. */
-  goesBackTo(clusterVersion: string | undefined): boolean {
-    const target = clusterVersion === undefined ? undefined : parseStored(clusterVersion);
+  isDowngradeTo(clusterVersion: string | undefined): boolean {
+    const target = clusterVersion === undefined ? undefined : parseStoredVersion(clusterVersion);
     const current = this.#current;
     return target !== undefined && current !== undefined && isBefore(target, current);
   }
@@ -71,26 +71,29 @@ export class StorageVersion {
    * Brings the row to the cluster's version, by a step that its release knows. `neededByLog` is the newest release that the log
    * needs from the last snapshot on.
    */
-  follow(clusterVersion: string | undefined, neededByLog: () => MinorVersion | undefined): StorageVersionStep {
-    const target = clusterVersion === undefined ? undefined : parseStored(clusterVersion);
+  updateToClusterVersion(
+    clusterVersion: string | undefined,
+    neededByLog: () => MinorVersion | undefined,
+  ): StorageVersionStep {
+    const target = clusterVersion === undefined ? undefined : parseStoredVersion(clusterVersion);
     if (target === undefined || clusterVersion === UNDECIDED_CLUSTER_VERSION) return { kind: "same" };
     const current = this.#current;
     if (current === undefined) {
       const reason = "cannot detect storage schema version: missing term information";
       return { kind: "refused", from: undefined, reason };
     }
-    const from = storedText(current);
+    const from = formatStoredVersion(current);
     if (current.major === target.major && current.minor === target.minor) return { kind: "same" };
-    const reason = updateRefusal(current, target, this.#release, neededByLog);
+    const reason = validateStorageUpdate(current, target, this.#release, neededByLog);
     if (reason !== undefined) return { kind: "refused", from, reason };
     this.#row = storageVersionRow(target);
     if (this.#row === undefined) this.#buffer.delete("meta", META.storageVersion);
     else this.#buffer.put("meta", META.storageVersion, new TextEncoder().encode(this.#row));
-    return { kind: "updated", from, to: storedText(target) };
+    return { kind: "updated", from, to: formatStoredVersion(target) };
   }
 
   get #current(): MinorVersion | undefined {
-    if (this.#row !== undefined) return parseStored(this.#row);
-    return this.#term() > 0 ? UNSAID_STORAGE_VERSION : undefined;
+    if (this.#row !== undefined) return parseStoredVersion(this.#row);
+    return this.#term() > 0 ? IMPLICIT_STORAGE_VERSION : undefined;
   }
 }

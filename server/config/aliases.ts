@@ -35,11 +35,11 @@ export const ALIASES = [
 ] as const satisfies readonly Alias[];
 
 /** What to write in place of the alias. */
-export function replacementOf(alias: Alias, value = "true"): string {
+export function aliasReplacement(alias: Alias, value = "true"): string {
   return alias.gate === undefined ? `--${alias.flag ?? ""}` : `--feature-gates=${alias.gate}=${value}`;
 }
 
 /** The warning for a start that uses the alias, in etcd 3.6's words. */
-export function deprecationOf(alias: Alias, value: string): string {
-  return `--${alias.name} is deprecated in v3.6 and will be decommissioned in v3.7. Use '${replacementOf(alias, value)}' instead.`;
+export function aliasDeprecationMessage(alias: Alias, value: string): string {
+  return `--${alias.name} is deprecated in v3.6 and will be decommissioned in v3.7. Use '${aliasReplacement(alias, value)}' instead.`;
 }

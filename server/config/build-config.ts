@@ -1,24 +1,24 @@
-import { isBcryptCost, parseAuthToken } from "./auth-token.ts";
+import { isValidBcryptCost, parseAuthToken } from "./auth-token.ts";
 import type { AuthTokenConfig } from "./auth-token.ts";
 import { parseAutoCompaction } from "./auto-compaction.ts";
 import type { AutoCompaction } from "./auto-compaction.ts";
 import { openSslCipher } from "./cipher-suites.ts";
 import type { Config, TlsConfig } from "./config.ts";
-import { clusterToken, discoveryOf } from "./discovery.ts";
+import { clusterToken, buildDiscoveryConfig } from "./discovery.ts";
 import { parseInitialCluster } from "./initial-cluster.ts";
 import type { InitialMember } from "./initial-cluster.ts";
-import { logLevelOf, logOutputsOf, parseLogRotation } from "./log-settings.ts";
+import { parseLogLevel, resolveLogOutputs, parseLogRotation } from "./log-settings.ts";
 import type { LogFormat, LogRotation } from "./log-settings.ts";
-import { optionNamed } from "./options.ts";
+import { getOption } from "./options.ts";
 import type { OptionName } from "./options.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 import { parseServerUrls } from "./server-url.ts";
 import type { ServerUrl } from "./server-url.ts";
-import { gatesOfRelease } from "./release-flags.ts";
+import { filterGatesForRelease } from "./release-flags.ts";
 import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./tls-version.ts";
-import { tracingOf } from "./tracing.ts";
+import { buildTracingConfig } from "./tracing.ts";
 
 /** Builds the configuration from validated settings. It can still reject a value that has its own inner syntax. */
 export function buildConfig(settings: Settings, defaultHost: string | undefined): Parsed<Config> {
@@ -31,26 +31,26 @@ export function buildConfig(settings: Settings, defaultHost: string | undefined)
   if (!authToken.ok) return authToken;
   const logRotation = parseLogRotation(settings);
   if (!logRotation.ok) return logRotation;
-  const peerUrls = advertised(settings, "listen-peer-urls", "initial-advertise-peer-urls", defaultHost);
+  const peerUrls = advertisedUrls(settings, "listen-peer-urls", "initial-advertise-peer-urls", defaultHost);
   const members = parseInitialCluster(initialClusterText(settings, peerUrls));
   if (!members.ok) return rejected(`error setting up initial cluster: ${members.reason}`);
   return accepted(
     Object.freeze({
-      ...identity(settings),
-      ...addresses(settings, defaultHost),
-      ...membership(settings, peerUrls, members.value),
-      ...limits(settings),
-      ...background(settings, autoCompaction.value),
-      ...observation(settings, logRotation.value),
-      clientTls: tls(settings, ""),
-      peerTls: tls(settings, "peer-"),
+      ...memberSection(settings),
+      ...addressSection(settings, defaultHost),
+      ...membershipSection(settings, peerUrls, members.value),
+      ...limitsSection(settings),
+      ...backgroundWorkSection(settings, autoCompaction.value),
+      ...observabilitySection(settings, logRotation.value),
+      clientTls: buildTlsConfig(settings, ""),
+      peerTls: buildTlsConfig(settings, "peer-"),
       selfSignedCertValidityYears: settings.get("self-signed-cert-validity") || 1,
-      ...auth(settings, authToken.value),
+      ...authSection(settings, authToken.value),
     }),
   );
 }
 
-function identity(settings: Settings) {
+function memberSection(settings: Settings) {
   const name = settings.get("name");
   return {
     name,
@@ -67,17 +67,17 @@ function identity(settings: Settings) {
   };
 }
 
-function addresses(settings: Settings, defaultHost: string | undefined) {
+function addressSection(settings: Settings, defaultHost: string | undefined) {
   return {
-    listenPeerUrls: bound(settings, "listen-peer-urls"),
-    listenClientUrls: bound(settings, "listen-client-urls"),
-    listenClientHttpUrls: bound(settings, "listen-client-http-urls"),
-    listenMetricsUrls: bound(settings, "listen-metrics-urls"),
-    advertiseClientUrls: advertised(settings, "listen-client-urls", "advertise-client-urls", defaultHost),
+    listenPeerUrls: listenUrls(settings, "listen-peer-urls"),
+    listenClientUrls: listenUrls(settings, "listen-client-urls"),
+    listenClientHttpUrls: listenUrls(settings, "listen-client-http-urls"),
+    listenMetricsUrls: listenUrls(settings, "listen-metrics-urls"),
+    advertiseClientUrls: advertisedUrls(settings, "listen-client-urls", "advertise-client-urls", defaultHost),
   };
 }
 
-function bound(
+function listenUrls(
   settings: Settings,
   flag: "listen-peer-urls" | "listen-client-urls" | "listen-client-http-urls" | "listen-metrics-urls",
 ): readonly ServerUrl[] {
@@ -86,8 +86,8 @@ function bound(
   return urls.map((url) => ("host" in url ? { ...url, reusePort: true } : url));
 }
 
-function membership(settings: Settings, peerUrls: readonly ServerUrl[], members: readonly InitialMember[]) {
-  const discovery = discoveryOf(settings);
+function membershipSection(settings: Settings, peerUrls: readonly ServerUrl[], members: readonly InitialMember[]) {
+  const discovery = buildDiscoveryConfig(settings);
   return {
     initialAdvertisePeerUrls: peerUrls,
     discovery,
@@ -101,7 +101,7 @@ function membership(settings: Settings, peerUrls: readonly ServerUrl[], members:
   };
 }
 
-function limits(settings: Settings) {
+function limitsSection(settings: Settings) {
   return {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
     valueCacheBytes: settings.get("value-cache-bytes"),
@@ -119,7 +119,7 @@ function limits(settings: Settings) {
   };
 }
 
-function background(settings: Settings, autoCompaction: AutoCompaction) {
+function backgroundWorkSection(settings: Settings, autoCompaction: AutoCompaction) {
   return {
     autoCompaction: Object.freeze(autoCompaction),
     compactionBatchLimit: settings.get("compaction-batch-limit"),
@@ -128,46 +128,46 @@ function background(settings: Settings, autoCompaction: AutoCompaction) {
     corruptCheckTimeMs: settings.get("corrupt-check-time"),
     compactHashCheckTimeMs: settings.get("compact-hash-check-time"),
     downgradeCheckTimeMs: settings.get("downgrade-check-time"),
-    featureGates: gatesOfRelease(settings.get("feature-gates"), settings.compatibility),
+    featureGates: filterGatesForRelease(settings.get("feature-gates"), settings.compatibility),
   };
 }
 
-function auth(settings: Settings, authToken: AuthTokenConfig) {
+function authSection(settings: Settings, authToken: AuthTokenConfig) {
   const cost = settings.get("bcrypt-cost");
   return {
     authToken: Object.freeze(authToken),
     authTokenTtlSeconds: settings.get("auth-token-ttl"),
-    bcryptCost: isBcryptCost(cost) ? cost : settings.getDefault("bcrypt-cost"),
+    bcryptCost: isValidBcryptCost(cost) ? cost : settings.getDefault("bcrypt-cost"),
   };
 }
 
-function observation(settings: Settings, logRotation: LogRotation | undefined) {
+function observabilitySection(settings: Settings, logRotation: LogRotation | undefined) {
   return {
     metrics: settings.get("metrics") === "extensive" ? ("extensive" as const) : ("basic" as const),
-    logLevel: logLevelOf(settings) ?? "info",
+    logLevel: parseLogLevel(settings) ?? "info",
     logFormat: (settings.get("log-format") || "json") as LogFormat,
-    logOutputs: logOutputsOf(settings),
+    logOutputs: resolveLogOutputs(settings),
     logRotation,
     warningApplyDurationMs: settings.get("warning-apply-duration"),
     warningUnaryRequestDurationMs: settings.get("warning-unary-request-duration"),
-    tracing: tracingOf(settings),
+    tracing: buildTracingConfig(settings),
   };
 }
 
-function tls(settings: Settings, side: "" | "peer-"): TlsConfig {
-  const certFile = settings.get(`${side}cert-file`) || undefined;
+function buildTlsConfig(settings: Settings, flagPrefix: "" | "peer-"): TlsConfig {
+  const certFile = settings.get(`${flagPrefix}cert-file`) || undefined;
   return Object.freeze({
     certFile,
-    keyFile: settings.get(`${side}key-file`) || undefined,
-    clientCertFile: settings.get(`${side}client-cert-file`) || undefined,
-    clientKeyFile: settings.get(`${side}client-key-file`) || undefined,
-    trustedCaFile: settings.get(`${side}trusted-ca-file`) || undefined,
-    clientCertAuth: settings.get(`${side}client-cert-auth`),
-    autoTls: settings.get(`${side}auto-tls`) && certFile === undefined,
-    crlFile: settings.get(side === "" ? "client-crl-file" : "peer-crl-file") || undefined,
-    allowedCommonNames: side === "" ? [] : settings.get("peer-cert-allowed-cn"),
-    allowedHostnames: settings.get(side === "" ? "client-cert-allowed-hostname" : "peer-cert-allowed-hostname"),
-    checksCallerAddress: side === "peer-" && !settings.get("peer-skip-client-san-verification"),
+    keyFile: settings.get(`${flagPrefix}key-file`) || undefined,
+    clientCertFile: settings.get(`${flagPrefix}client-cert-file`) || undefined,
+    clientKeyFile: settings.get(`${flagPrefix}client-key-file`) || undefined,
+    trustedCaFile: settings.get(`${flagPrefix}trusted-ca-file`) || undefined,
+    clientCertAuth: settings.get(`${flagPrefix}client-cert-auth`),
+    autoTls: settings.get(`${flagPrefix}auto-tls`) && certFile === undefined,
+    crlFile: settings.get(flagPrefix === "" ? "client-crl-file" : "peer-crl-file") || undefined,
+    allowedCommonNames: flagPrefix === "" ? [] : settings.get("peer-cert-allowed-cn"),
+    allowedHostnames: settings.get(flagPrefix === "" ? "client-cert-allowed-hostname" : "peer-cert-allowed-hostname"),
+    checksCallerAddress: flagPrefix === "peer-" && !settings.get("peer-skip-client-san-verification"),
     minVersion: tlsVersion(settings.get("tls-min-version")),
     maxVersion: tlsVersion(settings.get("tls-max-version")),
     ciphers: settings.get("cipher-suites").flatMap((name) => openSslCipher(name) ?? []),
@@ -178,7 +178,7 @@ function tls(settings: Settings, side: "" | "peer-"): TlsConfig {
  * The URLs to tell others. Whoever listens on every address but advertises the default, localhost, could not be reached
  * from elsewhere: the machine's default address then stands in for it, with the port that is listened on.
  */
-function advertised(
+function advertisedUrls(
   settings: Settings,
   listenFlag: "listen-peer-urls" | "listen-client-urls",
   advertiseFlag: "initial-advertise-peer-urls" | "advertise-client-urls",
@@ -204,5 +204,5 @@ function initialClusterText(settings: Settings, peerUrls: readonly ServerUrl[]):
 }
 
 function defaultText(name: OptionName): string {
-  return optionNamed(name).default;
+  return getOption(name).default;
 }

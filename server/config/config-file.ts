@@ -1,19 +1,20 @@
 import { isMapping } from "../base/is-mapping.ts";
 import { parseInteger } from "./go-value.ts";
-import { parseGoYaml, withYamlBoolean } from "./go-yaml.ts";
+import { parseGoYaml, coerceYamlBoolean } from "./go-yaml.ts";
 import { parseOptionValue } from "./option-value.ts";
-import { flagNamed } from "./options.ts";
+import { findFlag } from "./options.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 import { refusal, warning } from "./refusal.ts";
-import type { ConfigWarning, Refusal } from "./refusal.ts";
-import { give } from "./given.ts";
-import type { Given } from "./given.ts";
+import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
+import { addRawSetting } from "./given.ts";
+import type { RawSettings } from "./given.ts";
 import type { Option } from "./option.ts";
 
 /** The settings of a configuration file, or why it cannot be used. */
 export type ConfigFile =
-  { readonly kind: "given"; readonly given: Given; readonly warnings: readonly ConfigWarning[] } | Refusal;
+  | { readonly kind: "parsed"; readonly rawSettings: RawSettings; readonly warnings: readonly ConfigWarning[] }
+  | ConfigRefusal;
 
 /** Flags that have no key in the file: they say where the file is, or are read before it. */
 const NOT_IN_FILE = new Set(["config-file", "version", "discovery-fallback"]);
@@ -27,7 +28,7 @@ interface Section {
 }
 
 /** The settings of v3 discovery, which etcd takes nowhere else in the file (etcd client/v3: ConfigSpec). */
-const DISCOVERY: Section = {
+const DISCOVERY_SECTION: Section = {
   names: { token: "discovery-token" },
   sections: {
     client: {
@@ -61,14 +62,14 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     names: { "allowed-cn": "peer-cert-allowed-cn", "allowed-hostname": "peer-cert-allowed-hostname" },
   },
   "socket-options": { prefix: "socket-", names: {} },
-  "discovery-config": DISCOVERY,
+  "discovery-config": DISCOVERY_SECTION,
 };
 
 /** Flags whose only place in the file is a section. */
-const ONLY_IN_SECTION = new Set(flagsIn(DISCOVERY));
+const ONLY_IN_SECTION = new Set(sectionFlags(DISCOVERY_SECTION));
 
 /** Keys of a section that are accepted and do nothing, and why. */
-const WITHOUT_EFFECT: ReadonlyMap<string, string> = new Map([
+const IGNORED_KEYS: ReadonlyMap<string, string> = new Map([
   ["discovery-config.client.max-request-bytes", "Discovery messages are small, so they need no size limit."],
   ["discovery-config.client.max-recv-bytes", "Discovery messages are small, so they need no size limit."],
   [
@@ -79,7 +80,7 @@ const WITHOUT_EFFECT: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** A key of etcd's that is not the name of the flag it stands for. */
-const OTHER_KEYS: Readonly<Record<string, string>> = {
+const FLAG_BY_IRREGULAR_KEY: Readonly<Record<string, string>> = {
   "experimental-snapshot-catch-up-entries": "experimental-snapshot-catchup-entries",
 };
 
@@ -98,38 +99,39 @@ interface Entry {
 export function readConfigFile(path: string, text: string): ConfigFile {
   const document = parseDocument(text);
   if (!document.ok) return refusal(`cannot read the configuration file ${path}: ${document.reason}`);
-  const given = new Map<string, string>();
+  const rawSettings = new Map<string, string>();
   const warnings: ConfigWarning[] = [];
-  const keys = inLowerCase(document.value);
+  const keys = lowercaseEntries(document.value);
   if (!keys.ok) return refusal(`cannot read the configuration file ${path}: ${keys.reason}`);
   for (const [key, value] of keys.value) {
-    const entries = entriesOf(key, value);
+    const entries = topLevelEntries(key, value);
     if (!entries.ok) return refusal(entries.reason);
     for (const entry of entries.value.filter((candidate) => !isEmpty(candidate.value))) {
       const setting = readEntry(path, entry);
       if (setting.kind === "refused") return setting;
-      if (setting.kind === "passed-over") warnings.push(setting.warning);
-      else give(given, setting.flag, setting.text);
+      if (setting.kind === "ignored") warnings.push(setting.warning);
+      else addRawSetting(rawSettings, setting.flag, setting.text);
     }
   }
-  return { kind: "given", given, warnings };
+  return { kind: "parsed", rawSettings, warnings };
 }
 
-type ReadEntry =
+type EntryResult =
   | { readonly kind: "setting"; readonly flag: string; readonly text: string }
-  | { readonly kind: "passed-over"; readonly warning: ConfigWarning }
-  | Refusal;
+  | { readonly kind: "ignored"; readonly warning: ConfigWarning }
+  | ConfigRefusal;
 
-function readEntry(path: string, { key, flag, inSection, value }: Entry): ReadEntry {
-  const option = flag === undefined || NOT_IN_FILE.has(flag) ? undefined : flagNamed(flag);
+function readEntry(path: string, { key, flag, inSection, value }: Entry): EntryResult {
+  const option = flag === undefined || NOT_IN_FILE.has(flag) ? undefined : findFlag(flag);
   if (option === undefined || (!inSection && ONLY_IN_SECTION.has(option.name))) {
-    const why = WITHOUT_EFFECT.get(key);
-    if (why !== undefined) return passedOver(`${key} is accepted and has no effect`, { path, help: why });
-    return inSection && withYamlBoolean(value) !== false
+    const explanation = IGNORED_KEYS.get(key);
+    if (explanation !== undefined)
+      return ignoredEntry(`${key} is accepted and has no effect`, { path, help: explanation });
+    return inSection && coerceYamlBoolean(value) !== false
       ? refusal(`unknown setting ${key} in ${path}: remove it or correct its name`)
-      : passedOver("unrecognized key in the configuration file", { path, key });
+      : ignoredEntry("unrecognized key in the configuration file", { path, key });
   }
-  const text = textOf(option, value);
+  const text = toFlagText(option, value);
   if (text === undefined) return refusal(`invalid value for ${key} in ${path}: the value has the wrong type`);
   // A path with a replaced character would name another file.
   if (text.includes("\uFFFD")) return refusal(`invalid value for ${key} in ${path}: not UTF-8; save the file as UTF-8`);
@@ -138,8 +140,8 @@ function readEntry(path: string, { key, flag, inSection, value }: Entry): ReadEn
   return { kind: "setting", flag: option.name, text };
 }
 
-function passedOver(message: string, fields: ConfigWarning["fields"]): ReadEntry {
-  return { kind: "passed-over", warning: warning(message, fields) };
+function ignoredEntry(message: string, fields: ConfigWarning["fields"]): EntryResult {
+  return { kind: "ignored", warning: warning(message, fields) };
 }
 
 type Document =
@@ -158,38 +160,46 @@ function parseDocument(text: string): Document {
 }
 
 /** The settings that a key of the file stands for. */
-function entriesOf(key: string, value: unknown): Parsed<readonly Entry[]> {
+function topLevelEntries(key: string, value: unknown): Parsed<readonly Entry[]> {
   const section = Object.hasOwn(SECTIONS, key) ? SECTIONS[key] : undefined;
   return section === undefined
-    ? accepted([{ key, flag: Object.hasOwn(OTHER_KEYS, key) ? OTHER_KEYS[key] : key, inSection: false, value }])
-    : entriesIn(section, key, value);
+    ? accepted([
+        {
+          key,
+          flag: Object.hasOwn(FLAG_BY_IRREGULAR_KEY, key) ? FLAG_BY_IRREGULAR_KEY[key] : key,
+          inSection: false,
+          value,
+        },
+      ])
+    : sectionEntries(section, key, value);
 }
 
 /** The settings in a section and in those within it; what is no mapping has none. */
-function entriesIn(section: Section, path: string, value: unknown): Parsed<readonly Entry[]> {
+function sectionEntries(section: Section, path: string, value: unknown): Parsed<readonly Entry[]> {
   if (value === null) return accepted([]);
   if (!isMapping(value)) return rejected(`invalid ${path}`);
   const sections = new Map(Object.entries(section.sections ?? {}));
   const entries: Entry[] = [];
-  const keys = inLowerCase(value);
+  const keys = lowercaseEntries(value);
   if (!keys.ok) return rejected(`invalid ${path}: ${keys.reason}`);
-  for (const [inner, innerValue] of keys.value) {
-    const key = `${path}.${inner}`;
-    const within = sections.get(inner);
-    if (within === undefined) entries.push({ key, flag: flagOf(section, inner), inSection: true, value: innerValue });
+  for (const [innerKey, innerValue] of keys.value) {
+    const key = `${path}.${innerKey}`;
+    const subsection = sections.get(innerKey);
+    if (subsection === undefined)
+      entries.push({ key, flag: flagForKey(section, innerKey), inSection: true, value: innerValue });
     else {
-      const found = entriesIn(within, key, innerValue);
-      if (!found.ok) return found;
-      entries.push(...found.value);
+      const nested = sectionEntries(subsection, key, innerValue);
+      if (!nested.ok) return nested;
+      entries.push(...nested.value);
     }
   }
   return accepted(entries);
 }
 
 /** The entries of a mapping under lower-case keys. Two spellings of one key are refused if both have a value. */
-function inLowerCase(mapping: Readonly<Record<string, unknown>>): Parsed<readonly (readonly [string, unknown])[]> {
+function lowercaseEntries(mapping: Readonly<Record<string, unknown>>): Parsed<readonly (readonly [string, unknown])[]> {
   const spellings = new Map<string, string>();
-  for (const key of Object.keys(mapping).filter((each) => !isEmpty(mapping[each]))) {
+  for (const key of Object.keys(mapping).filter((candidate) => !isEmpty(mapping[candidate]))) {
     const other = spellings.get(key.toLowerCase());
     if (other !== undefined) return rejected(`${other} and ${key} are the same key: remove one of them`);
     spellings.set(key.toLowerCase(), key);
@@ -197,20 +207,20 @@ function inLowerCase(mapping: Readonly<Record<string, unknown>>): Parsed<readonl
   return accepted([...spellings].map(([key, spelling]) => [key, mapping[spelling]]));
 }
 
-function flagOf({ prefix, names }: Section, key: string): string | undefined {
+function flagForKey({ prefix, names }: Section, key: string): string | undefined {
   if (Object.hasOwn(names, key)) return names[key];
   return prefix === undefined ? undefined : prefix + key;
 }
 
-function flagsIn({ names, sections = {} }: Section): readonly string[] {
-  return [...Object.values(names), ...Object.values(sections).flatMap(flagsIn)];
+function sectionFlags({ names, sections = {} }: Section): readonly string[] {
+  return [...Object.values(names), ...Object.values(sections).flatMap(sectionFlags)];
 }
 
 /** The text that would stand after the flag. A bare number for a duration is nanoseconds, as in etcd's files. */
-function textOf(option: Option, value: unknown): string | undefined {
+function toFlagText(option: Option, value: unknown): string | undefined {
   if (Array.isArray(value)) return value.every(isScalar) ? value.map(String).join(",") : undefined;
   if (!isScalar(value)) return undefined;
-  if (option.kind === "bool") return String(withYamlBoolean(value));
+  if (option.kind === "bool") return String(coerceYamlBoolean(value));
   if (option.kind !== "duration") return String(value);
   const count = parseInteger(String(value), "int");
   return count.ok ? `${count.value}ns` : String(value);

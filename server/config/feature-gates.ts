@@ -3,7 +3,7 @@ import type { OptionStatus } from "./option.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 
-interface GateRow {
+interface GateDefinition {
   readonly default: boolean;
   readonly stage: "alpha" | "beta";
   /** The default is "works". */
@@ -65,7 +65,7 @@ export const FEATURE_GATES = {
     status: "ignored",
     help: "How bbolt serves reads within a write transaction. Kvorum does not use bbolt.",
   },
-} as const satisfies Record<string, GateRow>;
+} as const satisfies Record<string, GateDefinition>;
 
 /** The name of one gate. */
 export type FeatureGate = keyof typeof FEATURE_GATES;
@@ -78,16 +78,16 @@ export const FEATURE_GATE_NAMES = Object.keys(FEATURE_GATES) as readonly Feature
 
 /** Whether the gate has an effect. */
 export function gateStatus(name: FeatureGate): OptionStatus {
-  const row: GateRow = FEATURE_GATES[name];
-  return row.status ?? "works";
+  const definition: GateDefinition = FEATURE_GATES[name];
+  return definition.status ?? "works";
 }
 
 /** Names under which all gates of a stage are opened at once. */
-export const WHOLE_STAGES = { AllAlpha: "alpha", AllBeta: "beta" } as const;
+export const STAGE_GATES = { AllAlpha: "alpha", AllBeta: "beta" } as const;
 
 /** Reads `Name=true,Other=false` over the defaults. A gate named by itself outranks AllAlpha and AllBeta. */
 export function parseFeatureGates(text: string): Parsed<FeatureGates> {
-  const named = new Map<string, boolean>();
+  const explicitValues = new Map<string, boolean>();
   for (const part of text.split(",").filter((piece) => piece !== "")) {
     const [name = "", value] = part.split(/=(.*)/s, 2).map((piece) => piece.trim());
     if (value === undefined) return rejected(`missing bool value for ${name}`);
@@ -97,18 +97,18 @@ export function parseFeatureGates(text: string): Parsed<FeatureGates> {
         `invalid value of ${name}=${value}, err: strconv.ParseBool: parsing ${JSON.stringify(value)}: invalid syntax`,
       );
     }
-    if (!Object.hasOwn(FEATURE_GATES, name) && !Object.hasOwn(WHOLE_STAGES, name))
+    if (!Object.hasOwn(FEATURE_GATES, name) && !Object.hasOwn(STAGE_GATES, name))
       return rejected(`unrecognized feature gate: ${name}`);
-    named.set(name, parsed.value);
+    explicitValues.set(name, parsed.value);
   }
-  return accepted(gatesFrom(named));
+  return accepted(resolveGates(explicitValues));
 }
 
-function gatesFrom(named: ReadonlyMap<string, boolean>): FeatureGates {
-  const ofStage = { alpha: named.get("AllAlpha"), beta: named.get("AllBeta") };
+function resolveGates(explicitValues: ReadonlyMap<string, boolean>): FeatureGates {
+  const stageValues = { alpha: explicitValues.get("AllAlpha"), beta: explicitValues.get("AllBeta") };
   const entries = FEATURE_GATE_NAMES.map((name) => {
-    const row = FEATURE_GATES[name];
-    return [name, named.get(name) ?? ofStage[row.stage] ?? row.default] as const;
+    const definition = FEATURE_GATES[name];
+    return [name, explicitValues.get(name) ?? stageValues[definition.stage] ?? definition.default] as const;
   });
   return Object.freeze(Object.fromEntries(entries)) as FeatureGates;
 }

@@ -1,4 +1,4 @@
-import { variableOf } from "./environment.ts";
+import { flagVariableName } from "./environment.ts";
 import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus } from "./feature-gates.ts";
 import { shownDefault } from "./help.ts";
 import { OPTION_GROUPS } from "./options.ts";
@@ -38,19 +38,19 @@ booleans, and \`010\` is octal. Unlike etcd, Kvorum rejects two spellings of one
 
 /** The reference of all flags, in Markdown. */
 export function flagsReference(): string {
-  return [INTRODUCTION, ...OPTION_GROUPS.map(section), gatesSection()].join("\n");
+  return [INTRODUCTION, ...OPTION_GROUPS.map(groupSection), gatesSection()].join("\n");
 }
 
-function section({ title, options }: OptionGroup): string {
-  return `## ${title}\n\n${table(["Flag", "Environment", "Default", "Status", "Description"], options.map(row))}`;
+function groupSection({ title, options }: OptionGroup): string {
+  return `## ${title}\n\n${markdownTable(["Flag", "Environment", "Default", "Status", "Description"], options.map(flagRow))}`;
 }
 
-function row(option: Option): readonly string[] {
-  const shown = shownDefault(option);
+function flagRow(option: Option): readonly string[] {
+  const defaultText = shownDefault(option);
   return [
     `\`--${option.name}\``,
-    `\`${variableOf(option.name)}\``,
-    shown === "" ? "" : `\`${shown}\``,
+    `\`${flagVariableName(option.name)}\``,
+    defaultText === "" ? "" : `\`${defaultText}\``,
     option.status,
     option.help,
   ];
@@ -63,15 +63,15 @@ function gatesSection(): string {
   });
   const note =
     "`--feature-gates` also accepts `AllAlpha` and `AllBeta`. They set every gate of their stage that is not set by name.\n";
-  return `## Feature gates\n\n${note}\n${table(["Gate", "Stage", "Default", "Status", "Description"], rows)}`;
+  return `## Feature gates\n\n${note}\n${markdownTable(["Gate", "Stage", "Default", "Status", "Description"], rows)}`;
 }
 
 /** Columns are padded, as the formatter would. */
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const widths = head.map((title, column) =>
+function markdownTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  const widths = headings.map((title, column) =>
     Math.max(3, title.length, ...rows.map((cells) => cells[column]?.length ?? 0)),
   );
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(" | ")} |\n`;
-  return line(head) + line(widths.map((width) => "-".repeat(width))) + rows.map(line).join("");
+  return line(headings) + line(widths.map((width) => "-".repeat(width))) + rows.map(line).join("");
 }

@@ -33,18 +33,19 @@ export function parseInteger(text: string, type: keyof typeof INTEGER_RANGES): P
   if (match === null) return PARSE_ERROR;
   const [, sign, hex, binary, octal, decimal] = match;
   if (sign !== "" && type !== "int") return PARSE_ERROR;
-  const magnitude = magnitudeOf([
+  const magnitude = parseMagnitude([
     ["0x", hex],
     ["0b", binary],
     ["0o", octal],
     ["", decimal],
   ]);
   const value = sign === "-" ? -magnitude : magnitude;
-  const [least, most] = INTEGER_RANGES[type];
-  return value < least || value > most ? OUT_OF_RANGE : accepted(Number(value));
+  const [min, max] = INTEGER_RANGES[type];
+  return value < min || value > max ? OUT_OF_RANGE : accepted(Number(value));
 }
 
-function magnitudeOf(forms: readonly (readonly [prefix: string, digits: string | undefined])[]): bigint {
-  for (const [prefix, digits] of forms) if (digits !== undefined) return BigInt(prefix + digits.replaceAll("_", ""));
+function parseMagnitude(notations: readonly (readonly [prefix: string, digits: string | undefined])[]): bigint {
+  for (const [prefix, digits] of notations)
+    if (digits !== undefined) return BigInt(prefix + digits.replaceAll("_", ""));
   return 0n;
 }

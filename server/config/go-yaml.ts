@@ -12,28 +12,28 @@ const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF)$/;
 const OCTAL = /^[-+]?0[0-7]+$/;
 
 /** The boolean that a word of YAML 1.1 stands for. Any other value is returned as it is. */
-export function withYamlBoolean(value: unknown): unknown {
+export function coerceYamlBoolean(value: unknown): unknown {
   if (typeof value !== "string") return value;
   return TRUE.test(value) || FALSE.test(value) ? TRUE.test(value) : value;
 }
 
 /** Loads the library on first use, because few starts have a file. */
-export function yamlLibrary(): typeof Yaml {
+export function loadYamlLibrary(): typeof Yaml {
   return createRequire(import.meta.url)("yaml") as typeof Yaml;
 }
 
 /** The text of a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows PowerShell writes it. */
 export function decodeYaml(bytes: Uint8Array): string {
-  const mark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
-  if (mark === "fffe") return Buffer.from(bytes).toString("utf16le", 2);
-  if (mark === "feff") return Buffer.from(bytes).swap16().toString("utf16le", 2);
+  const byteOrderMark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
+  if (byteOrderMark === "fffe") return Buffer.from(bytes).toString("utf16le", 2);
+  if (byteOrderMark === "feff") return Buffer.from(bytes).swap16().toString("utf16le", 2);
   return Buffer.from(bytes).toString("utf8");
 }
 
 /** The value of a file; `null` if it is empty. Integers are bigints. The last of two equal keys wins. Throws if it cannot be read. */
 export function parseGoYaml(text: string): unknown {
   if (text.includes("\0")) throw new Error("it contains NUL characters: save it as UTF-8");
-  const yaml = yamlLibrary();
+  const yaml = loadYamlLibrary();
   // The library does not take a lone carriage return for a line break.
   const [first, ...others] = yaml.parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), {
     uniqueKeys: false,
@@ -42,29 +42,29 @@ export function parseGoYaml(text: string): unknown {
   });
   if (first === undefined) return null;
   if (first.errors[0]) throw first.errors[0];
-  if (others.some((document) => valueOf(document.contents, document, yaml) !== null)) {
+  if (others.some((document) => nodeToValue(document.contents, document, yaml) !== null)) {
     throw new Error('it has settings after a second "---", which etcd would ignore: put them into one document');
   }
-  return valueOf(first.contents, first, yaml);
+  return nodeToValue(first.contents, first, yaml);
 }
 
-function valueOf(node: unknown, document: Yaml.Document, yaml: typeof Yaml): unknown {
-  const inner = (child: unknown): unknown => valueOf(child, document, yaml);
+function nodeToValue(node: unknown, document: Yaml.Document, yaml: typeof Yaml): unknown {
+  const convert = (child: unknown): unknown => nodeToValue(child, document, yaml);
   if (yaml.isAlias(node)) {
     const target = node.resolve(document);
     if (!target) throw new Error(`unknown anchor '${node.source}' referenced`);
-    return inner(target);
+    return convert(target);
   }
-  if (yaml.isSeq(node)) return node.items.map(inner);
+  if (yaml.isSeq(node)) return node.items.map(convert);
   if (yaml.isMap(node)) {
-    return Object.fromEntries(node.items.flatMap(({ key, value }) => entriesOf(inner(key), inner(value))));
+    return Object.fromEntries(node.items.flatMap(({ key, value }) => expandMergeKey(convert(key), convert(value))));
   }
   if (!yaml.isScalar(node)) return null;
   return OCTAL.test(node.source ?? "") ? node.source : node.value;
 }
 
 /** Unlike in the YAML specification, a merge overwrites the keys above it. Among merged mappings the first one wins. */
-function entriesOf(key: unknown, value: unknown): readonly (readonly [string, unknown])[] {
+function expandMergeKey(key: unknown, value: unknown): readonly (readonly [string, unknown])[] {
   if (key !== "<<") return [[String(key), value]];
   const mappings: readonly unknown[] = Array.isArray(value) ? value.toReversed() : [value];
   if (!mappings.every(isMapping)) throw new Error("map merge requires map or sequence of maps as the value");

@@ -12,15 +12,15 @@ export interface InitialMember {
 
 /** Reads `n=url,n=url2,m=url`: a name may come several times, once for each of its URLs. */
 export function parseInitialCluster(text: string): Parsed<readonly InitialMember[]> {
-  const urlsOf = new Map<string, string[]>();
+  const urlsByName = new Map<string, string[]>();
   for (const pair of text.split(",").filter((part) => part !== "")) {
     const equals = pair.indexOf("=");
     const name = equals < 0 ? pair : pair.slice(0, equals);
     const url = equals < 0 ? "" : pair.slice(equals + 1);
-    urlsOf.set(name, [...(urlsOf.get(name) ?? []), url]);
+    urlsByName.set(name, [...(urlsByName.get(name) ?? []), url]);
   }
   const members: InitialMember[] = [];
-  for (const [name, urls] of urlsOf) {
+  for (const [name, urls] of urlsByName) {
     const peerUrls = parseServerUrls(urls.join(","));
     if (!peerUrls.ok) return peerUrls;
     members.push(Object.freeze({ name, peerUrls: peerUrls.value }));

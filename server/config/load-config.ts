@@ -3,18 +3,18 @@ import { messageOf } from "../base/message-of.ts";
 import { buildConfig } from "./build-config.ts";
 import { readConfigFile } from "./config-file.ts";
 import type { Config } from "./config.ts";
-import { addEnvironment, variableOf } from "./environment.ts";
+import { addEnvironment, flagVariableName } from "./environment.ts";
 import type { Environment } from "./environment.ts";
-import type { Given } from "./given.ts";
-import { ignoredWarnings } from "./ignored-warnings.ts";
+import type { RawSettings } from "./given.ts";
+import { ignoredSettingWarnings } from "./ignored-warnings.ts";
 import { refuseMovedDataDir } from "./moved-data-dir.ts";
 import { parseArguments } from "./parse-arguments.ts";
 import { refusal } from "./refusal.ts";
-import type { ConfigWarning, Refusal } from "./refusal.ts";
-import { flagsOfRelease } from "./release-flags.ts";
+import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
+import { filterFlagsForRelease } from "./release-flags.ts";
 import { resolveSettings } from "./settings.ts";
 import { settingWarnings } from "./setting-warnings.ts";
-import { invalidityOf } from "./validate-settings.ts";
+import { validateSettings } from "./validate-settings.ts";
 
 /** What a start is told from outside. */
 export interface ConfigSources {
@@ -32,7 +32,7 @@ export type LoadedConfig =
   | { readonly kind: "run"; readonly config: Config; readonly warnings: readonly ConfigWarning[] }
   | { readonly kind: "help" }
   | { readonly kind: "version"; readonly version: string }
-  | Refusal;
+  | ConfigRefusal;
 
 /**
  * Reads the command line, then either the configuration file or the environment, and checks the whole. Whether the
@@ -41,46 +41,55 @@ export type LoadedConfig =
  */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const parsed = parseArguments(sources.args);
-  if (parsed.kind !== "given") return parsed;
-  const release = parsed.given.get("compatibility") ?? sources.env[variableOf("compatibility")];
-  if (isTrue(parsed.given.get("version"))) return { kind: "version", version: compatibilityNamed(release).version };
-  const path = parsed.given.get("config-file") || sources.env[variableOf("config-file")];
-  const file = path ? fileAt(path, sources) : undefined;
+  if (parsed.kind !== "parsed") return parsed;
+  const release = parsed.rawSettings.get("compatibility") ?? sources.env[flagVariableName("compatibility")];
+  if (isTrue(parsed.rawSettings.get("version")))
+    return { kind: "version", version: compatibilityNamed(release).version };
+  const path = parsed.rawSettings.get("config-file") || sources.env[flagVariableName("config-file")];
+  const file = path ? tryReadFile(path, sources) : undefined;
   if (file?.kind === "refused") return file;
-  const source = file ? readConfigFile(file.path, file.text) : addEnvironment(parsed.given, sources.env);
-  if (source.kind !== "given") return source;
+  const source = file ? readConfigFile(file.path, file.text) : addEnvironment(parsed.rawSettings, sources.env);
+  if (source.kind !== "parsed") return source;
   // A file replaces all other flags. This one stands for the choice of a binary, and ignoring it would raise the data.
-  const given = release ? new Map([...source.given, ["compatibility", release]]) : source.given;
-  const known = flagsOfRelease(given, parsed.given);
-  if (known.kind !== "given") return known;
-  const loaded = configFrom(known.given, [...source.warnings, ...known.warnings], sources.defaultHost, !path);
+  const rawSettings = release ? new Map([...source.rawSettings, ["compatibility", release]]) : source.rawSettings;
+  const supported = filterFlagsForRelease(rawSettings, parsed.rawSettings);
+  if (supported.kind !== "parsed") return supported;
+  const loaded = validateAndBuild(
+    supported.rawSettings,
+    [...source.warnings, ...supported.warnings],
+    sources.defaultHost,
+    !path,
+  );
   if (!file || loaded.kind !== "run") return loaded;
   return refuseMovedDataDir(file, loaded.config.dataDir, sources.readFile) ?? loaded;
 }
 
-function configFrom(
-  given: Given,
+function validateAndBuild(
+  rawSettings: RawSettings,
   sourceWarnings: readonly ConfigWarning[],
   defaultHost: string | undefined,
   isFromFlags: boolean,
 ): LoadedConfig {
-  const resolved = resolveSettings(given);
+  const resolved = resolveSettings(rawSettings);
   if (resolved.kind === "refused") return resolved;
   const { settings } = resolved;
-  const invalidity = invalidityOf(settings, { isFromFlags });
-  if (invalidity !== undefined) return refusal(invalidity);
+  const problem = validateSettings(settings, { isFromFlags });
+  if (problem !== undefined) return refusal(problem);
   const config = buildConfig(settings, defaultHost);
   if (!config.ok) return refusal(config.reason);
   const warnings = [
     ...sourceWarnings,
     ...resolved.warnings,
-    ...ignoredWarnings(settings),
+    ...ignoredSettingWarnings(settings),
     ...settingWarnings(settings, config.value),
   ];
   return { kind: "run", config: config.value, warnings };
 }
 
-function fileAt(path: string, { readFile }: ConfigSources): { kind: "file"; path: string; text: string } | Refusal {
+function tryReadFile(
+  path: string,
+  { readFile }: ConfigSources,
+): { kind: "file"; path: string; text: string } | ConfigRefusal {
   try {
     return { kind: "file", path, text: readFile(path) };
   } catch (error) {

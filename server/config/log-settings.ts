@@ -32,7 +32,7 @@ const STREAMS: readonly string[] = ["default", "stderr", "stdout"];
 const JOURNAL = "systemd/journal";
 
 /** What is wrong with where the log goes and how it looks, in etcd's sentences. */
-export function flawOfLogOutputs(settings: Settings): string | undefined {
+export function validateLogOutputs(settings: Settings): string | undefined {
   const outputs = settings.get("log-outputs");
   if (outputs.length > 1 && outputs.includes("default")) return `multi logoutput for "default" is not supported yet`;
   if (outputs.includes(JOURNAL)) {
@@ -49,16 +49,16 @@ export function flawOfLogOutputs(settings: Settings): string | undefined {
 }
 
 /** The level that --log-level names. Like etcd's logger, it ignores case and takes "warning" and the empty string. */
-export function logLevelOf(settings: Settings): LogLevel | undefined {
+export function parseLogLevel(settings: Settings): LogLevel | undefined {
   const text = settings.get("log-level").toLowerCase() || "info";
   return text === "warning" ? "warn" : LOG_LEVELS.find((level) => level === text);
 }
 
 /** `stderr`, `stdout` or paths of files, each once. */
-export function logOutputsOf(settings: Settings): readonly string[] {
+export function resolveLogOutputs(settings: Settings): readonly string[] {
   const outputs = settings.get("log-outputs");
-  const named = outputs.length === 0 ? ["default"] : outputs;
-  return Object.freeze([...new Set(named.map((output) => (output === "default" ? "stderr" : output)))]);
+  const effectiveOutputs = outputs.length === 0 ? ["default"] : outputs;
+  return Object.freeze([...new Set(effectiveOutputs.map((output) => (output === "default" ? "stderr" : output)))]);
 }
 
 /** The rotation that was asked for; nothing where none is wanted. Keys are read without regard to case, as Go does. */
@@ -75,9 +75,12 @@ export function parseLogRotation(settings: Settings): Parsed<LogRotation | undef
     return rejected(`invalid log rotation config: ${text} is not an object`);
   }
   const fields = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]));
-  const wrong = [...fields].find(([key, value]) => key in KINDS && !isOfKind(KINDS[key as keyof typeof KINDS], value));
-  if (wrong !== undefined) {
-    return rejected(`invalid log rotation config: ${wrong[0]} cannot be ${JSON.stringify(wrong[1])}`);
+  const invalidField = [...fields].find(
+    ([key, value]) =>
+      key in ROTATION_FIELD_KINDS && !isOfKind(ROTATION_FIELD_KINDS[key as keyof typeof ROTATION_FIELD_KINDS], value),
+  );
+  if (invalidField !== undefined) {
+    return rejected(`invalid log rotation config: ${invalidField[0]} cannot be ${JSON.stringify(invalidField[1])}`);
   }
   const count = (key: string): number => (fields.get(key) as number | undefined) ?? 0;
   return accepted({
@@ -89,7 +92,7 @@ export function parseLogRotation(settings: Settings): Parsed<LogRotation | undef
   });
 }
 
-const KINDS = {
+const ROTATION_FIELD_KINDS = {
   maxsize: "count",
   maxage: "count",
   maxbackups: "count",

@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
 import { isMapping } from "../base/is-mapping.ts";
-import { yamlLibrary } from "./go-yaml.ts";
-import { refusal, type Refusal } from "./refusal.ts";
+import { loadYamlLibrary } from "./go-yaml.ts";
+import { refusal, type ConfigRefusal } from "./refusal.ts";
 
 type ReadFile = (path: string) => string;
 
@@ -13,10 +13,10 @@ export function refuseMovedDataDir(
   { path, text }: { readonly path: string; readonly text: string },
   dataDir: string,
   readFile: ReadFile,
-): Refusal | undefined {
+): ConfigRefusal | undefined {
   const former = formerDataDir(text);
   if (former === undefined || resolve(former) === resolve(dataDir)) return undefined;
-  if (!holdsMember(former, readFile) || holdsMember(dataDir, readFile)) return undefined;
+  if (!containsMember(former, readFile) || containsMember(dataDir, readFile)) return undefined;
   return refusal(
     `${path} sets the data directory to ${JSON.stringify(dataDir)}, which contains no member. An ` +
       `older release read this file differently and stored its data in ${JSON.stringify(former)}: move ` +
@@ -27,20 +27,20 @@ export function refuseMovedDataDir(
 function formerDataDir(text: string): string | undefined {
   let file: unknown;
   try {
-    file = yamlLibrary().parse(text, { logLevel: "error" });
+    file = loadYamlLibrary().parse(text, { logLevel: "error" });
   } catch {
     // They refused such a file.
     return undefined;
   }
   if (!isMapping(file)) return undefined;
-  return textOf(file["data-dir"]) || `${textOf(file["name"]) || "default"}.etcd`;
+  return scalarText(file["data-dir"]) || `${scalarText(file["name"]) || "default"}.etcd`;
 }
 
-function textOf(value: unknown): string {
+function scalarText(value: unknown): string {
   return typeof value === "string" || typeof value === "number" || typeof value === "boolean" ? String(value) : "";
 }
 
-function holdsMember(dataDir: string, readFile: ReadFile): boolean {
+function containsMember(dataDir: string, readFile: ReadFile): boolean {
   try {
     readFile(join(dataDir, "member/format"));
     return true;

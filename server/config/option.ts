@@ -18,7 +18,7 @@ export interface Option {
   /** The only texts that are values at all. */
   readonly choices?: readonly string[];
   /** Whether a message about another text repeats it, as etcd's does for flags that once took several. */
-  readonly repeatsBadChoice?: true;
+  readonly echoesInvalidChoice?: true;
   /** Never repeated in a message. */
   readonly secret?: true;
   /** etcd's own warning for whoever still sets it. */

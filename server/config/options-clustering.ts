@@ -207,7 +207,7 @@ export const CLUSTERING_OPTIONS = [
     default: "write-only",
     status: "ignored",
     choices: ["write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
-    repeatsBadChoice: true,
+    echoesInvalidChoice: true,
     help: "Deprecation stage of the v2 store. Kvorum has no v2 store.",
     deprecation:
       "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",

@@ -1,5 +1,5 @@
 import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../base/compatibility.ts";
-import { minorText } from "../base/minor-version.ts";
+import { formatMinorVersion } from "../base/minor-version.ts";
 import type { Option } from "./option.ts";
 
 /** Who this member is, where it keeps its data, where it listens, and its limits. */
@@ -244,7 +244,7 @@ export const MEMBER_OPTIONS = [
   {
     name: "compatibility",
     kind: "string",
-    default: minorText(DEFAULT_COMPATIBILITY.release),
+    default: formatMinorVersion(DEFAULT_COMPATIBILITY.release),
     choices: Object.keys(COMPATIBILITIES),
     status: "works",
     help:

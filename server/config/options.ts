@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { ALIASES, replacementOf } from "./aliases.ts";
+import { ALIASES, aliasReplacement } from "./aliases.ts";
 import type { Alias } from "./aliases.ts";
 import { FEATURE_GATES } from "./feature-gates.ts";
 import { CLUSTERING_OPTIONS } from "./options-clustering.ts";
@@ -35,7 +35,7 @@ export interface OptionGroup {
 const BY_NAME: ReadonlyMap<string, Option> = new Map(OPTIONS.map((option) => [option.name, option]));
 
 /** The old names as flags of their own: each reads its values, and defaults, as what replaced it does. */
-export const ALIAS_OPTIONS: readonly Option[] = ALIASES.map(optionOfAlias);
+export const ALIAS_OPTIONS: readonly Option[] = ALIASES.map(aliasToOption);
 
 /** All flags under their headings, in the order of the help. */
 export const OPTION_GROUPS: readonly OptionGroup[] = [
@@ -59,17 +59,17 @@ const FLAGS: ReadonlyMap<string, Option> = new Map(
 export const ALL_FLAGS: readonly Option[] = [...FLAGS.values()];
 
 /** The flag of this name, old names included. */
-export function flagNamed(name: string): Option | undefined {
+export function findFlag(name: string): Option | undefined {
   return FLAGS.get(name);
 }
 
 /** The flag of this present name. */
-export function optionNamed(name: OptionName): Option {
+export function getOption(name: OptionName): Option {
   return must(BY_NAME.get(name), `there is an option ${name}`);
 }
 
-function optionOfAlias(alias: Alias): Option {
-  const help = `Former name of ${replacementOf(alias)}.`;
+function aliasToOption(alias: Alias): Option {
+  const help = `Former name of ${aliasReplacement(alias)}.`;
   if (alias.gate !== undefined) {
     const gate = FEATURE_GATES[alias.gate];
     return { name: alias.name, kind: "bool", default: String(gate.default), status: "works", help };

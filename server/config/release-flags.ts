@@ -1,31 +1,32 @@
 import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
-import { minorText } from "../base/minor-version.ts";
-import type { WithEnvironment } from "./environment.ts";
+import { formatMinorVersion } from "../base/minor-version.ts";
+import type { RawSettingsResult } from "./environment.ts";
 import type { FeatureGates } from "./feature-gates.ts";
-import type { Given } from "./given.ts";
+import type { RawSettings } from "./given.ts";
 import { usageError, warning } from "./refusal.ts";
 
 /**
  * The settings that the chosen release of etcd knows. As there, a flag that it has removed is refused on the command line, and ignored
  * in the environment and in a file.
  */
-export function flagsOfRelease(given: Given, commandLine: Given): WithEnvironment {
-  const { release, removedFlags, unknownGates } = compatibilityNamed(given.get("compatibility"));
-  const where = `--compatibility=${minorText(release)}`;
-  const gate = unknownGates.find((name) => given.get("feature-gates")?.includes(name));
-  if (gate !== undefined) return usageError(`unrecognized feature gate: ${gate} (not available with ${where})`);
+export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: RawSettings): RawSettingsResult {
+  const { release, removedFlags, unknownGates } = compatibilityNamed(rawSettings.get("compatibility"));
+  const compatibilityFlag = `--compatibility=${formatMinorVersion(release)}`;
+  const gate = unknownGates.find((name) => rawSettings.get("feature-gates")?.includes(name));
+  if (gate !== undefined)
+    return usageError(`unrecognized feature gate: ${gate} (not available with ${compatibilityFlag})`);
   const isRemoved = (name: string): boolean => removedFlags?.test(name) ?? false;
-  const advice = `removed with ${where}`;
-  const typed = [...commandLine.keys()].find(isRemoved);
-  if (typed !== undefined) return usageError(`flag provided but not defined: -${typed} (${advice})`);
+  const reason = `removed with ${compatibilityFlag}`;
+  const removedFlag = [...commandLine.keys()].find(isRemoved);
+  if (removedFlag !== undefined) return usageError(`flag provided but not defined: -${removedFlag} (${reason})`);
   return {
-    kind: "given",
-    given: new Map([...given].filter(([name]) => !isRemoved(name))),
-    warnings: [...given.keys()].filter(isRemoved).map((name) => warning(`${name} is ignored (${advice})`)),
+    kind: "parsed",
+    rawSettings: new Map([...rawSettings].filter(([name]) => !isRemoved(name))),
+    warnings: [...rawSettings.keys()].filter(isRemoved).map((name) => warning(`${name} is ignored (${reason})`)),
   };
 }
 
 /** Gates that the release does not know are closed, whatever their defaults. */
-export function gatesOfRelease(gates: FeatureGates, { unknownGates }: Compatibility): FeatureGates {
+export function filterGatesForRelease(gates: FeatureGates, { unknownGates }: Compatibility): FeatureGates {
   return Object.freeze({ ...gates, ...Object.fromEntries(unknownGates.map((name) => [name, false])) });
 }

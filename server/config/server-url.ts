@@ -22,7 +22,7 @@ export interface SocketUrl {
   readonly text: string;
 }
 
-const URL_FORM = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)/;
+const URL_PATTERN = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)/;
 const HOST_AND_PORT = /^(?:\[([^[\]]*)\]|([^:[\]]*)):(\d*)$/;
 const PORT_MAX = 65_535;
 
@@ -45,7 +45,7 @@ export function parseServerUrls(text: string): Parsed<readonly ServerUrl[]> {
 
 /** Reads one URL of a scheme that etcd serves. */
 export function parseServerUrl(text: string): Parsed<ServerUrl> {
-  const [, scheme = "", authority = "", path = ""] = URL_FORM.exec(text) ?? [];
+  const [, scheme = "", authority = "", path = ""] = URL_PATTERN.exec(text) ?? [];
   switch (scheme.toLowerCase()) {
     case "http":
     case "https":
@@ -76,8 +76,8 @@ function parseNetworkUrl(
 export function splitHostPort(text: string): { host: string; port: number } | undefined {
   const match = HOST_AND_PORT.exec(text);
   if (match === null) return undefined;
-  const [, bracketed, plain = "", port = ""] = match;
-  return { host: bracketed ?? plain, port: Number(port) };
+  const [, bracketed, unbracketed = "", port = ""] = match;
+  return { host: bracketed ?? unbracketed, port: Number(port) };
 }
 
 /** Whether the text is an IPv4 or IPv6 address, which needs no name service. */

@@ -1,6 +1,6 @@
-import { isBcryptCost } from "./auth-token.ts";
+import { isValidBcryptCost } from "./auth-token.ts";
 import type { Config } from "./config.ts";
-import { optionNamed } from "./options.ts";
+import { getOption } from "./options.ts";
 import { warning } from "./refusal.ts";
 import type { ConfigWarning } from "./refusal.ts";
 import { isTlsUrl } from "./server-url.ts";
@@ -33,7 +33,7 @@ export function settingWarnings(settings: Settings, config: Config): readonly Co
 }
 
 function nameWarnings(config: Config): readonly ConfigWarning[] {
-  if (config.name !== optionNamed("name").default) return [];
+  if (config.name !== getOption("name").default) return [];
   return [
     warning("the member has the default name: set a unique name for each member with --name", { name: config.name }),
   ];
@@ -42,7 +42,7 @@ function nameWarnings(config: Config): readonly ConfigWarning[] {
 function authWarnings(settings: Settings, { authToken, bcryptCost }: Config): readonly ConfigWarning[] {
   const cost = settings.get("bcrypt-cost");
   return [
-    ...(isBcryptCost(cost)
+    ...(isValidBcryptCost(cost)
       ? []
       : [
           warning("use default bcrypt cost instead of the invalid given cost", {
@@ -50,15 +50,15 @@ function authWarnings(settings: Settings, { authToken, bcryptCost }: Config): re
             "default-cost": String(bcryptCost),
           }),
         ]),
-    ...(authToken.kind === "jwt" && authToken.unknown.length > 0
-      ? [warning("unknown JWT options", { keys: authToken.unknown.join(",") })]
+    ...(authToken.kind === "jwt" && authToken.unknownOptions.length > 0
+      ? [warning("unknown JWT options", { keys: authToken.unknownOptions.join(",") })]
       : []),
   ];
 }
 
 function clientTlsWarnings(settings: Settings, config: Config): readonly ConfigWarning[] {
   const { certFile, clientCertAuth } = config.clientTls;
-  const plain = [...config.listenClientUrls, ...config.listenClientHttpUrls].filter((url) => !isTlsUrl(url));
+  const plaintextUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls].filter((url) => !isTlsUrl(url));
   const ignoredFiles = "scheme is http or unix while key and cert files are present; ignoring key and cert files";
   const ignoredAuth =
     "scheme is http or unix while --client-cert-auth is enabled; ignoring client cert auth for this URL";
@@ -66,25 +66,25 @@ function clientTlsWarnings(settings: Settings, config: Config): readonly ConfigW
     ...(certFile !== undefined && settings.get("auto-tls")
       ? [warning("ignoring client auto TLS since certs given")]
       : []),
-    ...(certFile === undefined ? [] : perUrl(ignoredFiles, "client-url", plain)),
-    ...(clientCertAuth ? perUrl(ignoredAuth, "client-url", plain) : []),
+    ...(certFile === undefined ? [] : warningsPerUrl(ignoredFiles, "client-url", plaintextUrls)),
+    ...(clientCertAuth ? warningsPerUrl(ignoredAuth, "client-url", plaintextUrls) : []),
   ];
 }
 
 function peerTlsWarnings(settings: Settings, config: Config): readonly ConfigWarning[] {
   const { certFile, clientCertAuth } = config.peerTls;
-  const plain = config.listenPeerUrls.filter((url) => url.scheme === "http");
+  const plaintextUrls = config.listenPeerUrls.filter((url) => url.scheme === "http");
   const ignoredFiles = "scheme is HTTP while key and cert files are present; ignoring key and cert files";
   const ignoredAuth = "scheme is HTTP while --peer-client-cert-auth is enabled; ignoring client cert auth for this URL";
   return [
     ...(certFile !== undefined && settings.get("peer-auto-tls")
       ? [warning("ignoring peer auto TLS since certs given")]
       : []),
-    ...(certFile === undefined ? [] : perUrl(ignoredFiles, "peer-url", plain)),
-    ...(clientCertAuth ? perUrl(ignoredAuth, "peer-url", plain) : []),
+    ...(certFile === undefined ? [] : warningsPerUrl(ignoredFiles, "peer-url", plaintextUrls)),
+    ...(clientCertAuth ? warningsPerUrl(ignoredAuth, "peer-url", plaintextUrls) : []),
   ];
 }
 
-function perUrl(message: string, field: string, urls: readonly ServerUrl[]): readonly ConfigWarning[] {
+function warningsPerUrl(message: string, field: string, urls: readonly ServerUrl[]): readonly ConfigWarning[] {
   return urls.map((url) => warning(message, { [field]: url.text }));
 }

@@ -1,18 +1,18 @@
 import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
-import { ALIASES, deprecationOf, replacementOf } from "./aliases.ts";
+import { ALIASES, aliasDeprecationMessage, aliasReplacement } from "./aliases.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
 import type { FeatureGate } from "./feature-gates.ts";
 import { parseOptionValue } from "./option-value.ts";
 import type { ValueOfKind } from "./option-value.ts";
-import { OPTIONS, optionNamed } from "./options.ts";
+import { OPTIONS, getOption } from "./options.ts";
 import type { OptionName } from "./options.ts";
 import { refusal, warning } from "./refusal.ts";
-import type { ConfigWarning, Refusal } from "./refusal.ts";
-import type { Given } from "./given.ts";
+import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
+import type { RawSettings } from "./given.ts";
 
 /** The value that the option of this name has, by the kind that its row states. */
-export type SettingOf<Name extends OptionName> = ValueOfKind[Extract<
+export type SettingValue<Name extends OptionName> = ValueOfKind[Extract<
   (typeof OPTIONS)[number],
   { readonly name: Name }
 >["kind"]];
@@ -32,24 +32,24 @@ export class Settings {
   }
 
   /** The option's value. */
-  get<Name extends OptionName>(name: Name): SettingOf<Name> {
-    const parsed = parseOptionValue(optionNamed(name), this.textOf(name));
-    return must(parsed.ok ? parsed.value : undefined, `--${name} was checked when it was given`) as SettingOf<Name>;
+  get<Name extends OptionName>(name: Name): SettingValue<Name> {
+    const parsed = parseOptionValue(getOption(name), this.rawValue(name));
+    return must(parsed.ok ? parsed.value : undefined, `--${name} was checked when it was given`) as SettingValue<Name>;
   }
 
   /** The value that the option has when nobody sets it. */
-  getDefault<Name extends OptionName>(name: Name): SettingOf<Name> {
-    const parsed = parseOptionValue(optionNamed(name), optionNamed(name).default);
-    return must(parsed.ok ? parsed.value : undefined, `the default of --${name} is a value`) as SettingOf<Name>;
+  getDefault<Name extends OptionName>(name: Name): SettingValue<Name> {
+    const parsed = parseOptionValue(getOption(name), getOption(name).default);
+    return must(parsed.ok ? parsed.value : undefined, `the default of --${name} is a value`) as SettingValue<Name>;
   }
 
   /** The text that the value was read from. */
-  textOf(name: OptionName): string {
-    return this.#texts.get(name) ?? optionNamed(name).default;
+  rawValue(name: OptionName): string {
+    return this.#texts.get(name) ?? getOption(name).default;
   }
 
   /** Whether somebody set the option, be it to its default. */
-  isGiven(name: OptionName): boolean {
+  isSet(name: OptionName): boolean {
     return this.#texts.has(name);
   }
 
@@ -61,28 +61,29 @@ export class Settings {
 
 /** The settings that were given, or why two of them contradict each other. */
 export type ResolvedSettings =
-  { readonly kind: "settings"; readonly settings: Settings; readonly warnings: readonly ConfigWarning[] } | Refusal;
+  | { readonly kind: "settings"; readonly settings: Settings; readonly warnings: readonly ConfigWarning[] }
+  | ConfigRefusal;
 
 /** Brings old names under their present ones. If both are given, 3.6 refuses them and in 3.7 the present one wins. */
-export function resolveSettings(given: Given): ResolvedSettings {
+export function resolveSettings(rawSettings: RawSettings): ResolvedSettings {
   const texts = new Map<OptionName, string>();
   const writtenAs = new Map<OptionName, string>();
   for (const { name } of OPTIONS) {
-    const text = given.get(name);
+    const text = rawSettings.get(name);
     if (text !== undefined) texts.set(name, text);
   }
-  const { refusesBothNames } = compatibilityNamed(given.get("compatibility"));
-  const warnings = [...deprecations(given)];
+  const { refusesBothNames } = compatibilityNamed(rawSettings.get("compatibility"));
+  const warnings = [...deprecationWarnings(rawSettings)];
   for (const alias of ALIASES) {
-    const text = given.get(alias.name);
+    const text = rawSettings.get(alias.name);
     if (text === undefined) continue;
-    const conflict = refusesBothNames ? conflictOf(alias, text, given) : undefined;
+    const conflict = refusesBothNames ? checkAliasConflict(alias, text, rawSettings) : undefined;
     if (conflict) return conflict;
-    if (hasNewName(alias, given)) {
-      warnings.push(warning(`--${alias.name} is ignored, because ${replacementOf(alias, "…")} is set too`));
+    if (isReplacementSet(alias, rawSettings)) {
+      warnings.push(warning(`--${alias.name} is ignored, because ${aliasReplacement(alias, "…")} is set too`));
       continue;
     }
-    warnings.push(warning(deprecationOf(alias, text)));
+    warnings.push(warning(aliasDeprecationMessage(alias, text)));
     if ("gate" in alias) texts.set("feature-gates", `${texts.get("feature-gates") ?? ""},${alias.gate}=${text}`);
     else {
       texts.set(alias.flag, text);
@@ -94,39 +95,40 @@ export function resolveSettings(given: Given): ResolvedSettings {
 
 type KnownAlias = (typeof ALIASES)[number];
 
-function hasNewName(alias: KnownAlias, given: Given): boolean {
-  if ("flag" in alias) return given.has(alias.flag);
-  return (given.get("feature-gates") ?? "").split(",").some((part) => part.split("=")[0]?.trim() === alias.gate);
+function isReplacementSet(alias: KnownAlias, rawSettings: RawSettings): boolean {
+  if ("flag" in alias) return rawSettings.has(alias.flag);
+  return (rawSettings.get("feature-gates") ?? "").split(",").some((part) => part.split("=")[0]?.trim() === alias.gate);
 }
 
 /** etcd 3.6's refusal of an old name beside its new one. */
-function conflictOf(alias: KnownAlias, text: string, given: Given): Refusal | undefined {
-  if ("flag" in alias) return given.has(alias.flag) ? refusal(bothNames(alias.name, alias.flag)) : undefined;
-  const gates = given.get("feature-gates") ?? "";
-  return gates.includes(alias.gate) ? bothGateAndFlag(alias.name, alias.gate, text, gates) : undefined;
+function checkAliasConflict(alias: KnownAlias, text: string, rawSettings: RawSettings): ConfigRefusal | undefined {
+  if ("flag" in alias)
+    return rawSettings.has(alias.flag) ? refusal(flagConflictMessage(alias.name, alias.flag)) : undefined;
+  const gates = rawSettings.get("feature-gates") ?? "";
+  return gates.includes(alias.gate) ? gateConflictRefusal(alias.name, alias.gate, text, gates) : undefined;
 }
 
-function bothNames(old: string, present: string): string {
-  return old === "experimental-warning-unary-request-duration"
-    ? `both --${old} and --${present} flags are set. Use only --${present}`
-    : `cannot set --${old} and --${present} at the same time, please use --${present} only`;
+function flagConflictMessage(oldName: string, currentName: string): string {
+  return oldName === "experimental-warning-unary-request-duration"
+    ? `both --${oldName} and --${currentName} flags are set. Use only --${currentName}`
+    : `cannot set --${oldName} and --${currentName} at the same time, please use --${currentName} only`;
 }
 
-function bothGateAndFlag(flag: string, gate: FeatureGate, text: string, gates: string): Refusal {
-  const wanted = `--feature-gates=${gate}=${gatesOf(gates)[gate]}`;
+function gateConflictRefusal(flag: string, gate: FeatureGate, text: string, gates: string): ConfigRefusal {
+  const gateFlag = `--feature-gates=${gate}=${parseValidatedGates(gates)[gate]}`;
   return refusal(
-    `cannot specify both flags: --${flag}=${text} and ${wanted} at the same time, please just use ${wanted}`,
+    `cannot specify both flags: --${flag}=${text} and ${gateFlag} at the same time, please just use ${gateFlag}`,
   );
 }
 
-function gatesOf(text: string): ValueOfKind["feature-gates"] {
+function parseValidatedGates(text: string): ValueOfKind["feature-gates"] {
   const parsed = parseFeatureGates(text);
   return must(parsed.ok ? parsed.value : undefined, "--feature-gates was checked when it was given");
 }
 
-function deprecations(given: Given): readonly ConfigWarning[] {
-  const ofOptions = OPTIONS.filter((option) => given.has(option.name)).map((option) =>
+function deprecationWarnings(rawSettings: RawSettings): readonly ConfigWarning[] {
+  const messages = OPTIONS.filter((option) => rawSettings.has(option.name)).map((option) =>
     "deprecation" in option ? option.deprecation : undefined,
   );
-  return ofOptions.filter((text) => text !== undefined).map((text) => warning(text));
+  return messages.filter((text) => text !== undefined).map((text) => warning(text));
 }

@@ -5,7 +5,7 @@ import type { Settings } from "./settings.ts";
 const MILLION = 1_000_000;
 
 /** Undefined where tracing is off. */
-export function tracingOf(settings: Settings): TracingConfig | undefined {
+export function buildTracingConfig(settings: Settings): TracingConfig | undefined {
   if (!settings.get("enable-distributed-tracing")) return undefined;
   return Object.freeze({
     address: settings.get("distributed-tracing-address"),
@@ -16,8 +16,8 @@ export function tracingOf(settings: Settings): TracingConfig | undefined {
 }
 
 /** What makes its settings impossible. */
-export function flawOfTracing(settings: Settings): string | undefined {
-  const tracing = tracingOf(settings);
+export function validateTracing(settings: Settings): string | undefined {
+  const tracing = buildTracingConfig(settings);
   if (!tracing) return undefined;
   const { address, sampledShare } = tracing;
   if (sampledShare < 0) return "tracing sampling rate must be positive";

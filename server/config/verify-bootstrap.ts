@@ -17,11 +17,12 @@ export type BootstrapConfig = Pick<
  * folder is empty: later the members are what the log says, and the same flags may be out of date.
  */
 export async function verifyBootstrap(config: BootstrapConfig, sameUrls: SameUrls): Promise<string | undefined> {
-  const own = config.initialCluster.find((member) => member.name === config.name);
-  if (own === undefined) {
+  const localMember = config.initialCluster.find((member) => member.name === config.name);
+  if (localMember === undefined) {
     return `couldn't find local name ${JSON.stringify(config.name)} in the initial cluster configuration`;
   }
-  const mismatch = config.initialClusterState === "new" ? await advertiseMismatch(config, own, sameUrls) : undefined;
+  const mismatch =
+    config.initialClusterState === "new" ? await advertiseMismatch(config, localMember, sameUrls) : undefined;
   if (mismatch !== undefined) return mismatch;
   return hasDuplicateUrl(config.initialCluster)
     ? `initial cluster ${formatInitialCluster(config.initialCluster)} has duplicate url`
@@ -30,27 +31,27 @@ export async function verifyBootstrap(config: BootstrapConfig, sameUrls: SameUrl
 
 async function advertiseMismatch(
   config: BootstrapConfig,
-  own: InitialMember,
+  localMember: InitialMember,
   sameUrls: SameUrls,
 ): Promise<string | undefined> {
   const advertised = config.initialAdvertisePeerUrls;
-  if (await sameUrls(texts(own.peerUrls), texts(advertised))) return undefined;
-  const unadvertised = missing(own.peerUrls, advertised);
+  if (await sameUrls(urlStrings(localMember.peerUrls), urlStrings(advertised))) return undefined;
+  const unadvertised = missingUrls(localMember.peerUrls, advertised);
   if (unadvertised.length > 0) {
-    const named = unadvertised.map((url) => `${config.name}=${url}`).join(",");
-    return `--initial-cluster has ${named} but missing from --initial-advertise-peer-urls=${texts(advertised).join(",")}`;
+    const pairs = unadvertised.map((url) => `${config.name}=${url}`).join(",");
+    return `--initial-cluster has ${pairs} but missing from --initial-advertise-peer-urls=${urlStrings(advertised).join(",")}`;
   }
-  const unnamed = missing(advertised, own.peerUrls);
-  if (unnamed.length === 0) return undefined;
+  const unlisted = missingUrls(advertised, localMember.peerUrls);
+  if (unlisted.length === 0) return undefined;
   return (
-    `--initial-advertise-peer-urls has ${unnamed.join(",")} but missing from ` +
+    `--initial-advertise-peer-urls has ${unlisted.join(",")} but missing from ` +
     `--initial-cluster=${formatInitialCluster(config.initialCluster)}`
   );
 }
 
-function missing(wanted: readonly ServerUrl[], present: readonly ServerUrl[]): readonly string[] {
-  const known = new Set(texts(present));
-  return texts(wanted).filter((url) => !known.has(url));
+function missingUrls(expected: readonly ServerUrl[], actual: readonly ServerUrl[]): readonly string[] {
+  const known = new Set(urlStrings(actual));
+  return urlStrings(expected).filter((url) => !known.has(url));
 }
 
 function hasDuplicateUrl(members: readonly InitialMember[]): boolean {
@@ -58,6 +59,6 @@ function hasDuplicateUrl(members: readonly InitialMember[]): boolean {
   return new Set(all).size < all.length;
 }
 
-function texts(urls: readonly ServerUrl[]): readonly string[] {
+function urlStrings(urls: readonly ServerUrl[]): readonly string[] {
   return urls.map((url) => url.text);
 }

@@ -34,7 +34,7 @@ export class CatchUpWindow {
       this.#waiting.push(append);
       this.#waitingBytes += payloadSize(append.entries);
     }
-    while (this.#waiting.length > 0 && this.#hasRoom()) {
+    while (this.#waiting.length > 0 && this.#hasCapacity()) {
       const next = must(this.#waiting.take());
       this.#waitingBytes -= payloadSize(next.entries);
       this.#pass(next, step);
@@ -51,7 +51,7 @@ export class CatchUpWindow {
     else (this.#unapplied ??= []).push({ index: commit, bytes: payloadSize(append.entries) });
   }
 
-  #hasRoom(): boolean {
+  #hasCapacity(): boolean {
     if (!this.#unapplied) return true;
     const { applied } = this.#position;
     this.#unapplied = this.#unapplied.filter(({ index }) => index > applied);

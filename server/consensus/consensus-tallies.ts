@@ -1,7 +1,7 @@
 import type { Fault } from "../base/domain-error.ts";
 
 /** What has become of proposals, reads and members since the process started, in plain numbers. */
-export class ConsensusTallies {
+export class ConsensusStats {
   pendingProposals: () => number = () => 0;
   failedProposals = 0;
   slowReads = 0;

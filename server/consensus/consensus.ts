@@ -7,9 +7,9 @@ import type {
   LogClient,
   LogStart,
   LogStatus,
-  MemberStanding,
+  MemberProgress,
   ProposalResult,
-  Standings,
+  ClusterProgress,
   StoredPosition,
 } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -23,12 +23,12 @@ import type { Wal } from "../wal/wal.ts";
 import { ElectionHold } from "./election-hold.ts";
 import { PauseDetector } from "./pause-detector.ts";
 import { CatchUpWindow } from "./catch-up-window.ts";
-import { ClusterContact } from "./cluster-contact.ts";
+import { QuorumCheck } from "./cluster-contact.ts";
 import { FirstElection } from "./first-election.ts";
-import { HeartbeatPace } from "./heartbeat-pace.ts";
+import { HeartbeatMonitor } from "./heartbeat-pace.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LeavingLeader } from "./leaving-leader.ts";
-import type { LogTallies } from "./log-tallies.ts";
+import type { LogStats } from "./log-tallies.ts";
 import { LogCompactor } from "./log-compactor.ts";
 import type { BacklogSpace } from "./log-backlog.ts";
 import type { LogRetention } from "./log-retention.ts";
@@ -37,10 +37,10 @@ import { makeRaft } from "./make-raft.ts";
 import { peerHandlers } from "./peer-messages.ts";
 import { entriesAfter, logInMemory } from "./raft-storage.ts";
 import { ReadyLoop } from "./ready-loop.ts";
-import { OtherData } from "./other-data.ts";
-import { RemovalClaims } from "./removal-claims.ts";
-import { RollbackGuard } from "./rollback-guard.ts";
-import { SnapshotSending } from "./snapshot-sending.ts";
+import { IncompatiblePeers } from "./other-data.ts";
+import { RemovalReports } from "./removal-claims.ts";
+import { OlderCopyGuard } from "./rollback-guard.ts";
+import { SnapshotDispatcher } from "./snapshot-sending.ts";
 import { StuckDisk } from "./stuck-disk.ts";
 
 export interface ConsensusOptions extends LogStart {
@@ -49,7 +49,7 @@ export interface ConsensusOptions extends LogStart {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly tallies: LogTallies;
+  readonly stats: LogStats;
   readonly connect: (handlers: PeerHandlers, peers: readonly PeerAddress[]) => Network;
   readonly client: LogClient;
   /** Called on a disk failure or a bug. The process must exit. */
@@ -65,15 +65,15 @@ export class Consensus implements Log {
   readonly #raft: RawNode;
   readonly #log: MemoryStorage;
   readonly #members: KnownMembers;
-  readonly #contact: ClusterContact;
+  readonly #quorumCheck: QuorumCheck;
   readonly #pauseDetector: PauseDetector;
-  readonly #removals: RemovalClaims;
+  readonly #removalReports: RemovalReports;
   readonly #electionHold: ElectionHold;
-  readonly #rollback: RollbackGuard;
+  readonly #olderCopyGuard: OlderCopyGuard;
   readonly #network: Network;
-  readonly #leaving: LeavingLeader;
+  readonly #leavingLeader: LeavingLeader;
   readonly #stuckDisk: StuckDisk;
-  readonly #shortener: LogCompactor;
+  readonly #compactor: LogCompactor;
   readonly #retention: LogRetention;
   readonly #loop: ReadyLoop;
   readonly #firstElection: FirstElection;
@@ -84,13 +84,13 @@ export class Consensus implements Log {
 
   constructor(options: ConsensusOptions) {
     this.#options = options;
-    const { recovered, clock, logger, members, removedIds, founders } = options;
+    const { recovered, clock, logger, members, removedIds, initialPeers } = options;
     this.#log = logInMemory(recovered);
     const { backlog, retention } = makeBacklog({
       ...options.backlogSpace,
       clock,
       logger,
-      log: this.#log,
+      logId: this.#log,
       raft: () => this.#raft,
       isConnected: this.#isConnected,
       onStepped: () => this.#loop.schedule(),
@@ -100,52 +100,58 @@ export class Consensus implements Log {
     const isCatchingUp = (id: NodeId, next: Index): boolean => retention.isCatchingUp(id, next);
     this.#raft = makeRaft({ ...options, lacksJointConsensus, isCatchingUp }, this.#log, backlog);
     this.#members = new KnownMembers({
-      present: members.map(({ id }) => id),
+      current: members.map(({ id }) => id),
       removed: removedIds,
-      founders: founders.map(({ id }) => id),
+      initialPeers: initialPeers.map(({ id }) => id),
     });
     const ids = new IdGenerator(options.selfId, clock.unixMs());
-    this.#contact = new ClusterContact({
+    this.#quorumCheck = new QuorumCheck({
       clock,
       nextId: () => ids.next(),
       timeoutMs: options.requestTimeoutMs,
-      ask: (context) => {
+      requestReadIndex: (context) => {
         this.readIndex(context);
       },
     });
     this.#pauseDetector = this.#makePauseDetector();
-    this.#leaving = new LeavingLeader(this.#raft);
+    this.#leavingLeader = new LeavingLeader(this.#raft);
     this.#stuckDisk = new StuckDisk({
       electionTicks: options.electionTicks,
       onStuck: () => {
-        if (this.#leaving.resign()) logger.warn("WAL write stalled for an election timeout; transferring leadership");
+        if (this.#leavingLeader.resign())
+          logger.warn("WAL write stalled for an election timeout; transferring leadership");
       },
     });
-    this.#shortener = new LogCompactor({
+    this.#compactor = new LogCompactor({
       ...options,
-      log: this.#log,
+      logId: this.#log,
       retention: this.#retention,
-      onMarked: (tookMs) => {
-        options.tallies.markerSeconds.observe(tookMs / 1000);
+      onMarkerWritten: (durationMs) => {
+        options.stats.markerSeconds.observe(durationMs / 1000);
       },
     });
-    this.#removals = this.#makeRemovals();
+    this.#removalReports = this.#makeRemovalReports();
     this.#electionHold = new ElectionHold({
       clock,
       logger,
-      past: options.pastRemoval,
+      pastRemoval: options.pastRemoval,
       hasHadLeader: () => this.#hasHadLeader,
     });
-    this.#rollback = new RollbackGuard({ ...options, raft: this.#raft, log: this.#log, members: this.#members });
+    this.#olderCopyGuard = new OlderCopyGuard({
+      ...options,
+      raft: this.#raft,
+      logId: this.#log,
+      members: this.#members,
+    });
     this.#firstElection = new FirstElection(
-      { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
+      { selfId: options.selfId, peers: initialPeers, isFresh: options.isFresh, log: recovered },
       this.#raft,
       {
         preVote: options.preVote,
         electionTicks: options.electionTicks,
-        callersTicks: Math.ceil(options.callersMs / options.tickMs),
+        peerDialWindowTicks: Math.ceil(options.peerDialWindowMs / options.tickMs),
       },
-      this.#rollback,
+      this.#olderCopyGuard,
     );
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
@@ -183,19 +189,19 @@ export class Consensus implements Log {
     this.#loop.schedule();
   }
 
-  takeBackProposals(): void {
-    this.#network.takeBackProposals();
+  withdrawProposals(): void {
+    this.#network.withdrawProposals();
   }
 
-  async standings(): Promise<Standings> {
+  async clusterProgress(): Promise<ClusterProgress> {
     const { progress, configuration } = this.#raft.status();
     const { incoming, outgoing, learners, learnersNext } = configuration;
-    const members = new Map<NodeId, MemberStanding>();
+    const members = new Map<NodeId, MemberProgress>();
     for (const id of new Set([...incoming, ...outgoing, ...learners, ...learnersNext])) {
       members.set(id, {
         match: progress.get(id)?.match ?? 0,
         activeSinceMs: this.#network.activeSinceMs(id),
-        isHeard: this.#network.isHeard(id),
+        isSeenSincePause: this.#network.isSeenSincePause(id),
       });
     }
     return { isCurrent: this.#pauseDetector.isCurrent, members };
@@ -216,8 +222,8 @@ export class Consensus implements Log {
     if (id !== this.#options.selfId) this.#network.removePeer(id);
   }
 
-  shorten(stored: StoredPosition): Promise<void> {
-    return this.#shortener.shorten(stored);
+  compact(stored: StoredPosition): Promise<void> {
+    return this.#compactor.compact(stored);
   }
 
   async read(after: Index, maxBytes: number): Promise<readonly Entry[]> {
@@ -227,7 +233,7 @@ export class Consensus implements Log {
   async stop(): Promise<void> {
     this.#ticker.cancel();
     this.#pauseDetector.stop();
-    this.#contact.stop();
+    this.#quorumCheck.stop();
     await this.#network.close();
     await this.#loop.stop();
   }
@@ -238,15 +244,15 @@ export class Consensus implements Log {
 
   #canPropose(entries: readonly Entry[]): boolean {
     if (!this.#loop.canPropose()) return false;
-    if (!this.#leaving.handsOverBefore(entries)) return this.#raft.canPropose(entries);
+    if (!this.#leavingLeader.transferBeforeRemoval(entries)) return this.#raft.canPropose(entries);
     this.#loop.schedule();
     return false;
   }
 
   readonly #tick = (): void => {
-    this.#pauseDetector.look();
-    this.#electionHold.look();
-    this.#rollback.look();
+    this.#pauseDetector.check();
+    this.#electionHold.tick();
+    this.#olderCopyGuard.tick();
     this.#stuckDisk.tick();
     this.#retention.tick();
     // A leader ticks even if it may not campaign: it needs no election, and a removed one may still be transferring
@@ -254,23 +260,23 @@ export class Consensus implements Log {
     if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
     // A leader sends its heartbeats now. Otherwise those that one long event-loop iteration delayed would wait for the
     // next one too.
-    if (this.#isLeader) this.#loop.turnNow();
+    if (this.#isLeader) this.#loop.runNow();
     else this.#loop.schedule();
   };
 
   /**
    * Called when a peer connects. A peer that has just started needs a leader, and should not wait for the next tick.
    */
-  readonly #onCalled = (id: NodeId): void => {
+  readonly #onPeerConnected = (id: NodeId): void => {
     if (this.#isLeader) this.#raft.sendHeartbeat(id);
-    else if (this.#mayCampaign) this.#firstElection.onCalled();
+    else if (this.#mayCampaign) this.#firstElection.onPeerConnected();
     this.#loop.schedule();
   };
 
   readonly #isConnected = (id: NodeId): boolean => this.#network.activeSinceMs(id) !== undefined;
 
   get #mayCampaign(): boolean {
-    return !this.#removals.isInDoubt && !this.#electionHold.isOn && this.#rollback.mayCampaign;
+    return !this.#removalReports.blocksCampaign && !this.#electionHold.isActive && this.#olderCopyGuard.mayCampaign;
   }
 
   #makePauseDetector(): PauseDetector {
@@ -278,10 +284,10 @@ export class Consensus implements Log {
     return new PauseDetector({
       clock,
       tickMs,
-      hearCluster: () => this.#contact.hear(),
-      onStandstill: () => {
-        this.#raft.afterStandstill();
-        this.#network.afterStandstill();
+      confirmLeader: () => this.#quorumCheck.confirmLeader(),
+      onPause: () => {
+        this.#raft.resumeAfterPause();
+        this.#network.afterPause();
       },
       onCurrent: () => {
         this.#loop.schedule();
@@ -289,19 +295,19 @@ export class Consensus implements Log {
     });
   }
 
-  #makeRemovals(): RemovalClaims {
-    const { clock, logger, client, tickMs, electionTicks, refutedClaimants } = this.#options;
-    return new RemovalClaims({
+  #makeRemovalReports(): RemovalReports {
+    const { clock, logger, client, tickMs, electionTicks, refutedReporters } = this.#options;
+    return new RemovalReports({
       clock,
       logger,
       raft: this.#raft,
       isConnected: this.#isConnected,
       electionTimeoutMs: tickMs * electionTicks,
       hasHadLeader: () => this.#hasHadLeader,
-      refuted: refutedClaimants,
-      onRemoved: (claimants) => {
-        this.#electionHold.end();
-        client.onRemoved(claimants);
+      refuted: refutedReporters,
+      onRemoved: (reporters) => {
+        this.#electionHold.holdUntilExit();
+        client.onRemoved(reporters);
       },
       onDisputed: (dispute) => {
         client.onRemovalDisputed(dispute);
@@ -310,7 +316,7 @@ export class Consensus implements Log {
   }
 
   #connect(): Network {
-    const { selfId, clusterId, clock, logger, client, onFailure, members, founders } = this.#options;
+    const { selfId, clusterId, clock, logger, client, onFailure, members, initialPeers } = this.#options;
     const handlers = peerHandlers({
       selfId,
       clusterId,
@@ -320,37 +326,37 @@ export class Consensus implements Log {
       raft: this.#raft,
       members: this.#members,
       pauseDetector: this.#pauseDetector,
-      removals: this.#removals,
+      removalReports: this.#removalReports,
       electionHold: this.#electionHold,
-      rollback: this.#rollback,
+      olderCopyGuard: this.#olderCopyGuard,
       catchUp: new CatchUpWindow(this.#raft),
-      otherData: new OtherData({
+      incompatiblePeers: new IncompatiblePeers({
         logger,
         client,
         raft: this.#raft,
-        mayBeOutlived: this.#options.isFresh || this.#options.pastRemoval !== undefined,
-        onOutlived: (by) => {
-          this.#electionHold.end();
-          client.onOutlived(by);
+        mayBeSuperseded: this.#options.isFresh || this.#options.pastRemoval !== undefined,
+        onSuperseded: (reporters) => {
+          this.#electionHold.holdUntilExit();
+          client.onSuperseded(reporters);
         },
       }),
       electionTimeoutMs: this.#options.tickMs * this.#options.electionTicks,
       canPropose: (entries) => this.#canPropose(entries),
-      onCalled: this.#onCalled,
+      onPeerConnected: this.#onPeerConnected,
       onStepped: () => {
         this.#loop.schedule();
       },
     });
-    const known = members.length > 0 ? members : founders;
+    const peers = members.length > 0 ? members : initialPeers;
     return this.#options.connect(
       handlers,
-      known.filter(({ id }) => id !== selfId),
+      peers.filter(({ id }) => id !== selfId),
     );
   }
 
   #makeLoop(): ReadyLoop {
-    const { selfId, clock, wal, client, tickMs, tallies, onFailure } = this.#options;
-    const sending = new SnapshotSending({
+    const { selfId, clock, wal, client, tickMs, stats, onFailure } = this.#options;
+    const snapshotSender = new SnapshotDispatcher({
       client,
       raft: this.#raft,
       log: this.#log,
@@ -369,34 +375,34 @@ export class Consensus implements Log {
       raft: this.#raft,
       log: this.#log,
       network: this.#network,
-      heartbeats: new HeartbeatPace(tickMs, () => {
-        tallies.lateHeartbeats++;
+      heartbeats: new HeartbeatMonitor(tickMs, () => {
+        stats.lateHeartbeats++;
       }),
       stuckDisk: this.#stuckDisk,
       isCurrent: () => this.#pauseDetector.isCurrent,
       onReadState: (context, index) => {
-        if (!this.#contact.onReadState(context, index)) client.onReadState(context, index);
+        if (!this.#quorumCheck.onReadState(context, index)) client.onReadState(context, index);
       },
       onSoftState: (leader, isLeader) => {
         this.#onSoftState(leader, isLeader);
       },
       onApplied: () => {
-        this.#leaving.handOver();
+        this.#leavingLeader.transferIfLeaving();
       },
       onSendSnapshot: (message) => {
-        sending.send(message).catch(onFailure);
+        snapshotSender.send(message).catch(onFailure);
       },
     });
   }
 
   #onSoftState(leader: NodeId, isLeader: boolean): void {
     // A new leader learns what its predecessors committed only when its own first entry commits.
-    if (isLeader && !this.#isLeader) this.#pauseDetector.doubt();
-    if (leader !== this.#leader && leader !== NO_NODE) this.#contact.onLeaderChanged();
+    if (isLeader && !this.#isLeader) this.#pauseDetector.requireConfirmation();
+    if (leader !== this.#leader && leader !== NO_NODE) this.#quorumCheck.onLeaderChanged();
     this.#leader = leader;
     this.#isLeader = isLeader;
     this.#hasHadLeader ||= leader !== NO_NODE;
-    if (leader !== NO_NODE) this.#removals.onLeader();
+    if (leader !== NO_NODE) this.#removalReports.onLeader();
     this.#options.client.onLeader(leader, isLeader);
   }
 }

@@ -19,22 +19,22 @@ export interface DeferredCommitOptions {
 export class DeferredCommit {
   readonly #options: DeferredCommitOptions;
   /** No change of members comes after it. */
-  #lastChange: Index;
+  #lastConfChangeIndex: Index;
   #timer: Timer | undefined;
 
   constructor(options: DeferredCommitOptions, lastIndex: Index) {
     this.#options = options;
-    this.#lastChange = lastIndex;
+    this.#lastConfChangeIndex = lastIndex;
   }
 
   onAppend(entries: readonly Entry[]): void {
     for (const { type, index } of entries)
-      if (type !== EntryType.Normal) this.#lastChange = Math.max(this.#lastChange, index);
+      if (type !== EntryType.Normal) this.#lastConfChangeIndex = Math.max(this.#lastConfChangeIndex, index);
   }
 
   /** Whether the commit index after this one may wait. If so, it is seen to. */
-  defers(previous: Index): boolean {
-    if (previous < this.#lastChange) return false;
+  tryDefer(previous: Index): boolean {
+    if (previous < this.#lastConfChangeIndex) return false;
     this.#timer ??= this.#options.clock.after(DEFER_MS, () => this.flush());
     return true;
   }

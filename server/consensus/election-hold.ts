@@ -5,15 +5,19 @@ import type { Logger } from "../ports/logger.ts";
 import { MessageType } from "../proto/raft-message.ts";
 
 /** How often the log says what is waited for, and when for the first time: others may have elected a leader by then. */
-const REMIND_MS = 60_000;
+const REMINDER_INTERVAL_MS = 60_000;
 const FIRST_REMINDER_MS = 5000;
 
 /** By these somebody becomes leader with this member's help. */
-const OF_ELECTIONS: ReadonlySet<MessageType> = new Set([MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]);
+const ELECTION_MESSAGES: ReadonlySet<MessageType> = new Set([
+  MessageType.Vote,
+  MessageType.PreVote,
+  MessageType.TimeoutNow,
+]);
 
 export interface ElectionHoldOptions {
   /** What the last process was told, if it left a mark (`volume/removal-mark`). */
-  readonly past: PastRemoval | undefined;
+  readonly pastRemoval: PastRemoval | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Whether this process has known a leader. */
@@ -32,44 +36,44 @@ export interface ElectionHoldOptions {
  */
 export class ElectionHold {
   readonly #options: ElectionHoldOptions;
-  #past: PastRemoval | undefined;
-  #isEnding = false;
-  #remindMs: number;
+  #pastRemoval: PastRemoval | undefined;
+  #isExiting = false;
+  #nextReminderMs: number;
 
   constructor(options: ElectionHoldOptions) {
     this.#options = options;
-    this.#past = options.past;
-    this.#remindMs = options.clock.monotonicMs() + FIRST_REMINDER_MS;
+    this.#pastRemoval = options.pastRemoval;
+    this.#nextReminderMs = options.clock.monotonicMs() + FIRST_REMINDER_MS;
   }
 
   /** Whether this member neither stands for election nor votes. */
-  get isOn(): boolean {
-    return this.#isEnding || this.#past !== undefined;
+  get isActive(): boolean {
+    return this.#isExiting || this.#pastRemoval !== undefined;
   }
 
   /** Whether a message is not for a member that abstains. */
-  refuses(type: MessageType): boolean {
-    return this.isOn && OF_ELECTIONS.has(type);
+  shouldDrop(type: MessageType): boolean {
+    return this.isActive && ELECTION_MESSAGES.has(type);
   }
 
   /** The member ends, in a moment. */
-  end(): void {
-    this.#isEnding = true;
+  holdUntilExit(): void {
+    this.#isExiting = true;
   }
 
   /** To be called at every tick. */
-  look(): void {
-    if (!this.#past) return;
+  tick(): void {
+    if (!this.#pastRemoval) return;
     const { clock, logger, hasHadLeader } = this.#options;
     const nowMs = clock.monotonicMs();
     if (hasHadLeader()) {
-      this.#past = undefined;
-    } else if (nowMs >= this.#remindMs) {
-      this.#remindMs = nowMs + REMIND_MS;
+      this.#pastRemoval = undefined;
+    } else if (nowMs >= this.#nextReminderMs) {
+      this.#nextReminderMs = nowMs + REMINDER_INTERVAL_MS;
       logger.warn(
         "peers reported that the cluster continues without this member, so it does not vote until they are " +
-          `reachable again: ${this.#past.advice}`,
-        { "remote-peer-ids": this.#past.claimants.map(hexId) },
+          `reachable again: ${this.#pastRemoval.advice}`,
+        { "remote-peer-ids": this.#pastRemoval.reporters.map(hexId) },
       );
     }
   }

@@ -1,25 +1,25 @@
 import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
 import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import type { RollbackGuard } from "./rollback-guard.ts";
+import type { OlderCopyGuard } from "./rollback-guard.ts";
 
 /** How many ticks the first member of a new cluster hurries its election. */
-const HURRIED_TICKS = 20;
+const FAST_BOOTSTRAP_TICKS = 20;
 
 /** How often a member that has led tells its followers that it does no more. */
-const RETURN_CALLS = 3;
+const MAX_RESTART_CAMPAIGNS = 3;
 
 /** How long things take at a start. */
-export interface StartTicks {
+export interface StartupTiming {
   /** Without pre-votes nobody hurries back to office: a new term would depose whoever leads by now. */
   readonly preVote: boolean;
   readonly electionTicks: number;
   /** Until each running member that misses this one has called. */
-  readonly callersTicks: number;
+  readonly peerDialWindowTicks: number;
 }
 
 /** What a member knows when it starts. */
-export interface StartOfMember {
+export interface StartupState {
   readonly selfId: NodeId;
   readonly peers: readonly { readonly id: NodeId }[];
   /** It has not been a member before. */
@@ -29,14 +29,14 @@ export interface StartOfMember {
 
 /** Decides how soon a member that starts asks for votes. */
 export class FirstElection {
-  readonly #start: StartOfMember;
+  readonly #start: StartupState;
   readonly #raft: RawNode;
-  readonly #timing: StartTicks;
-  readonly #guard: Pick<RollbackGuard, "hasMetAll">;
+  readonly #timing: StartupTiming;
+  readonly #guard: Pick<OlderCopyGuard, "hasAllLogEnds">;
   #ticks = 0;
-  #returnCalls = 0;
+  #restartCampaigns = 0;
 
-  constructor(start: StartOfMember, raft: RawNode, timing: StartTicks, guard: Pick<RollbackGuard, "hasMetAll">) {
+  constructor(start: StartupState, raft: RawNode, timing: StartupTiming, guard: Pick<OlderCopyGuard, "hasAllLogEnds">) {
     this.#guard = guard;
     this.#start = start;
     this.#raft = raft;
@@ -55,24 +55,24 @@ export class FirstElection {
   /** Lets a tick of raft's pass. */
   tick(): void {
     this.#ticks++;
-    if (this.#start.isFresh) this.#hurryFounding();
-    else if (this.#holdsAlone() || this.#holdsReturning()) return;
+    if (this.#start.isFresh) this.#campaignAtBootstrap();
+    else if (this.#tickAsSoleVoter() || this.#tickAsFormerLeader()) return;
     this.#raft.tick();
   }
 
   /** A peer has come within reach. */
-  onCalled(): void {
-    if (this.#start.isFresh) this.#hurryFounding();
+  onPeerConnected(): void {
+    if (this.#start.isFresh) this.#campaignAtBootstrap();
   }
 
   /**
    * An only voter needs no random wait, which keeps candidates apart. But it may run on a copy from a time when it was alone,
    * and then its peers have to tell it first (`rollback-guard`). True: raft's time stands still for this tick.
    */
-  #holdsAlone(): boolean {
-    const { callersTicks } = this.#timing;
-    if (this.#ticks > callersTicks || !this.#isAlone()) return false;
-    if (this.#ticks === callersTicks) this.#raft.campaign();
+  #tickAsSoleVoter(): boolean {
+    const { peerDialWindowTicks } = this.#timing;
+    if (this.#ticks > peerDialWindowTicks || !this.#isLeaderlessSoleVoter()) return false;
+    if (this.#ticks === peerDialWindowTicks) this.#raft.campaign();
     return true;
   }
 
@@ -81,16 +81,16 @@ export class FirstElection {
    * that they need not (`raft/election`), and vote at once. So whoever knows that it runs on an older copy has to be heard before.
    * True: raft's time stands still for this tick.
    */
-  #holdsReturning(): boolean {
-    const { callersTicks, preVote } = this.#timing;
-    if (this.#ticks > callersTicks + RETURN_CALLS || !this.#isReturning()) return false;
-    if (!this.#guard.hasMetAll) return this.#ticks <= callersTicks;
-    if (preVote && this.#returnCalls++ < RETURN_CALLS) this.#raft.campaign();
+  #tickAsFormerLeader(): boolean {
+    const { peerDialWindowTicks, preVote } = this.#timing;
+    if (this.#ticks > peerDialWindowTicks + MAX_RESTART_CAMPAIGNS || !this.#mayBeFormerLeader()) return false;
+    if (!this.#guard.hasAllLogEnds) return this.#ticks <= peerDialWindowTicks;
+    if (preVote && this.#restartCampaigns++ < MAX_RESTART_CAMPAIGNS) this.#raft.campaign();
     return false;
   }
 
   /** Whether it may have led before this start, and has heard of no successor. */
-  #isReturning(): boolean {
+  #mayBeFormerLeader(): boolean {
     const { selfId, log } = this.#start;
     const { leader, term } = this.#raft.basicStatus();
     return log.hardState.vote === selfId && leader === NO_NODE && term === log.hardState.term;
@@ -100,15 +100,15 @@ export class FirstElection {
    * Nobody leads a new cluster yet, and its members have nothing to wait for: the one with the smallest id asks for votes
    * at every tick, and when a peer calls, until somebody leads. A pre-vote that fails because the others are not up yet harms nobody.
    */
-  #hurryFounding(): void {
+  #campaignAtBootstrap(): void {
     const { peers, selfId, log } = this.#start;
-    if (log.hardState.term === 0 || this.#ticks > HURRIED_TICKS) return;
+    if (log.hardState.term === 0 || this.#ticks > FAST_BOOTSTRAP_TICKS) return;
     const { leader, term } = this.#raft.basicStatus();
     if (leader === NO_NODE && term <= 1 && peers.every((peer) => peer.id >= selfId)) this.#raft.campaign();
   }
 
   /** Whether it is the only voter, and knows no leader. */
-  #isAlone(): boolean {
+  #isLeaderlessSoleVoter(): boolean {
     const { leader, configuration } = this.#raft.status();
     const voters = jointVoters(configuration);
     return leader === NO_NODE && voters.size === 1 && voters.has(this.#start.selfId);

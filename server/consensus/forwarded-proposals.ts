@@ -15,19 +15,19 @@ export interface ForwardedProposalsOptions {
   /** Gives a message to raft. */
   readonly step: (message: Message) => StepResult | undefined;
   /** The term in which this member leads; undefined: it does not. */
-  readonly termInOffice: () => Term | undefined;
+  readonly leaderTerm: () => Term | undefined;
   /** Whether this member has stood still for so long that another one may lead, and has not heard from the cluster since. */
   readonly mayBeReplaced: () => boolean;
   /** How long one may wait: longer than it takes to hand leadership over, or to give that up. */
   readonly maxWaitMs: number;
 }
 
-interface Waiting {
+interface QueuedProposal {
   readonly message: Message;
   readonly sizeBytes: number;
-  readonly untilMs: number;
+  readonly deadlineMs: number;
   /** It must not go to another leader than this member in this term. */
-  readonly onlyIn: Term | undefined;
+  readonly requiredTerm: Term | undefined;
 }
 
 /**
@@ -37,7 +37,7 @@ interface Waiting {
  */
 export class ForwardedProposals {
   readonly #options: ForwardedProposalsOptions;
-  #waiting: Waiting[] = [];
+  #waiting: QueuedProposal[] = [];
   #waitingBytes = 0;
   #willRetry = false;
 
@@ -45,50 +45,50 @@ export class ForwardedProposals {
     this.#options = options;
   }
 
-  take(message: Message): void {
-    if (!this.#offer(message)) this.#wait(message, undefined);
+  submit(message: Message): void {
+    if (!this.#offer(message)) this.#enqueue(message, undefined);
   }
 
   /**
    * Takes what came while this leader stood still. It is proposed once the cluster has confirmed that nobody has led since, and
    * unless the follower hangs up: that is how it takes back what was given up.
    */
-  takeInOffice(message: Message): void {
-    this.#wait(message, this.#options.termInOffice());
+  submitAfterPause(message: Message): void {
+    this.#enqueue(message, this.#options.leaderTerm());
   }
 
-  hangUp(from: NodeId): void {
-    this.#keep(({ message, onlyIn }) => onlyIn === undefined || message.from !== from);
+  onPeerDisconnected(from: NodeId): void {
+    this.#retain(({ message, requiredTerm }) => requiredTerm === undefined || message.from !== from);
   }
 
-  #wait(message: Message, onlyIn: Term | undefined): void {
+  #enqueue(message: Message, requiredTerm: Term | undefined): void {
     if (this.#waitingBytes >= MAX_WAITING_BYTES) return;
-    const untilMs = this.#options.clock.monotonicMs() + this.#options.maxWaitMs;
+    const deadlineMs = this.#options.clock.monotonicMs() + this.#options.maxWaitMs;
     const sizeBytes = sizeOf(message.entries);
-    this.#waiting.push({ message, sizeBytes, untilMs, onlyIn });
+    this.#waiting.push({ message, sizeBytes, deadlineMs, requiredTerm });
     this.#waitingBytes += sizeBytes;
-    this.#arm();
+    this.#scheduleRetry();
   }
 
-  #arm(): void {
+  #scheduleRetry(): void {
     if (this.#willRetry) return;
     this.#willRetry = true;
     this.#options.clock.after(RETRY_MS, () => {
       this.#willRetry = false;
-      const { clock, termInOffice, mayBeReplaced } = this.#options;
+      const { clock, leaderTerm, mayBeReplaced } = this.#options;
       const nowMs = clock.monotonicMs();
-      const term = termInOffice();
+      const term = leaderTerm();
       // Whoever asked for an older one may have given it up.
-      const isWanted = ({ untilMs, onlyIn }: Waiting): boolean =>
-        untilMs > nowMs && (onlyIn === undefined ? !mayBeReplaced() : onlyIn === term);
-      this.#keep((waiting) => isWanted(waiting) && !this.#offer(waiting.message));
-      if (this.#waiting.length > 0) this.#arm();
+      const isWanted = ({ deadlineMs, requiredTerm }: QueuedProposal): boolean =>
+        deadlineMs > nowMs && (requiredTerm === undefined ? !mayBeReplaced() : requiredTerm === term);
+      this.#retain((waiting) => isWanted(waiting) && !this.#offer(waiting.message));
+      if (this.#waiting.length > 0) this.#scheduleRetry();
     });
   }
 
-  #keep(isToStay: (waiting: Waiting) => boolean): void {
+  #retain(shouldKeep: (waiting: QueuedProposal) => boolean): void {
     if (this.#waiting.length === 0) return;
-    this.#waiting = this.#waiting.filter(isToStay);
+    this.#waiting = this.#waiting.filter(shouldKeep);
     this.#waitingBytes = this.#waiting.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 

@@ -3,7 +3,7 @@ import type { Clock } from "../ports/clock.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 
 /** Watches whether the leader's heartbeats leave in time: late ones tell of an event loop or a disk that is overloaded. */
-export class HeartbeatPace {
+export class HeartbeatMonitor {
   readonly #limitMs: number;
   readonly #onLate: () => void;
   readonly #sentMs = new Map<NodeId, number>();
@@ -17,9 +17,9 @@ export class HeartbeatPace {
   onSending(message: Message, clock: Pick<Clock, "monotonicMs">): void {
     if (message.type !== MessageType.Heartbeat) return;
     const sentMs = clock.monotonicMs();
-    const before = this.#sentMs.get(message.to);
+    const previousMs = this.#sentMs.get(message.to);
     this.#sentMs.set(message.to, sentMs);
-    if (before !== undefined && sentMs - before > this.#limitMs) this.#onLate();
+    if (previousMs !== undefined && sentMs - previousMs > this.#limitMs) this.#onLate();
   }
 
   /** Another role, other members: nobody is owed a heartbeat. */

@@ -2,36 +2,36 @@ import { MessageType, type Message } from "../proto/raft-message.ts";
 import { payloadSize } from "../raft/limit-entries.ts";
 
 /** Appends are joined up to so many bytes of entries: beyond that a message more costs nothing to speak of. */
-const MAX_JOINED_BYTES = 64 * 1024;
+const MAX_MERGED_BYTES = 64 * 1024;
 
 /**
  * Says the same in fewer messages. Raft sends an append for each batch of proposals and for each commit, and a follower acknowledges
  * each. Those for one peer that follow each other become one, which raft could have sent as well.
  */
-export function joinedMessages(messages: readonly Message[]): readonly Message[] {
+export function mergeMessages(messages: readonly Message[]): readonly Message[] {
   if (messages.length < 2) return messages;
-  const all: Message[] = [];
+  const result: Message[] = [];
   for (const message of messages) {
-    const at = all.findLastIndex(({ to }) => to === message.to);
-    const before = at < 0 ? undefined : all[at];
-    const both = before && joined(before, message);
-    if (both) all[at] = both;
-    else all.push(message);
+    const position = result.findLastIndex(({ to }) => to === message.to);
+    const previous = position < 0 ? undefined : result[position];
+    const merged = previous && tryMerge(previous, message);
+    if (merged) result[position] = merged;
+    else result.push(message);
   }
-  return all;
+  return result;
 }
 
-function joined(first: Message, second: Message): Message | undefined {
+function tryMerge(first: Message, second: Message): Message | undefined {
   if (first.type !== second.type || first.term !== second.term) return undefined;
-  if (first.type === MessageType.App) return joinedAppends(first, second);
+  if (first.type === MessageType.App) return tryMergeAppends(first, second);
   const areAcknowledgements = first.type === MessageType.AppResp && !first.reject && !second.reject;
   return areAcknowledgements && first.index <= second.index ? second : undefined;
 }
 
-function joinedAppends(first: Message, second: Message): Message | undefined {
+function tryMergeAppends(first: Message, second: Message): Message | undefined {
   if (second.index !== first.index + first.entries.length) return undefined;
   if (first.entries.length === 0) return second;
   if (second.entries.length === 0) return { ...first, commit: second.commit };
-  if (payloadSize(first.entries) + payloadSize(second.entries) > MAX_JOINED_BYTES) return undefined;
+  if (payloadSize(first.entries) + payloadSize(second.entries) > MAX_MERGED_BYTES) return undefined;
   return { ...first, entries: first.entries.concat(second.entries), commit: second.commit };
 }

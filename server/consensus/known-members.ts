@@ -2,23 +2,23 @@ import type { NodeId } from "../base/ids.ts";
 
 /** Who is a member and who was one, as far as the state's side has applied the log. Peers are judged by it. */
 export class KnownMembers {
-  readonly #present: Set<NodeId>;
+  readonly #current: Set<NodeId>;
   readonly #removed: Set<NodeId>;
   /** Whom a fresh member talks to before its log tells it. */
-  readonly #founders: ReadonlySet<NodeId>;
+  readonly #initialPeers: ReadonlySet<NodeId>;
 
   constructor(lists: {
-    readonly present: readonly NodeId[];
+    readonly current: readonly NodeId[];
     readonly removed: readonly NodeId[];
-    readonly founders: readonly NodeId[];
+    readonly initialPeers: readonly NodeId[];
   }) {
-    this.#present = new Set(lists.present);
+    this.#current = new Set(lists.current);
     this.#removed = new Set(lists.removed);
-    this.#founders = new Set(lists.founders);
+    this.#initialPeers = new Set(lists.initialPeers);
   }
 
   isKnown(id: NodeId): boolean {
-    return this.#present.has(id) || this.#founders.has(id);
+    return this.#current.has(id) || this.#initialPeers.has(id);
   }
 
   isRemoved(id: NodeId): boolean {
@@ -26,12 +26,12 @@ export class KnownMembers {
   }
 
   add(id: NodeId): void {
-    this.#present.add(id);
+    this.#current.add(id);
   }
 
   /** For good: no id comes back. */
   remove(id: NodeId): void {
-    this.#present.delete(id);
+    this.#current.delete(id);
     this.#removed.add(id);
   }
 }

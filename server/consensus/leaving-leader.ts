@@ -11,34 +11,34 @@ import type { Status } from "../raft/status.ts";
 export class LeavingLeader {
   readonly #raft: RawNode;
   /** Once a term: if it fails, an election has to do. */
-  #triedIn: Term = 0;
+  #lastAttemptTerm: Term = 0;
 
   constructor(raft: RawNode) {
     this.#raft = raft;
   }
 
   /** To be called before raft hears that entries are applied: then it leaves, unless leadership is being handed over. */
-  handOver(): void {
+  transferIfLeaving(): void {
     if (!this.#raft.isLeaderLeaving) return;
     const { term, configuration, progress, leadTransferee } = this.#raft.status();
     // Two candidates would split the votes.
-    if (term === this.#triedIn || configuration.incoming.has(leadTransferee)) return;
-    this.#toFurthest(term, [...configuration.incoming], progress);
+    if (term === this.#lastAttemptTerm || configuration.incoming.has(leadTransferee)) return;
+    this.#transferToMostAdvanced(term, [...configuration.incoming], progress);
   }
 
   /**
    * Whether entries have to wait because they remove this leader: then it hands over, and they go to the next one. A member
    * that is etcd asks for such a change without a joint configuration, and the others would wait for an election.
    */
-  handsOverBefore(entries: readonly Entry[]): boolean {
+  transferBeforeRemoval(entries: readonly Entry[]): boolean {
     const removed = entries.flatMap(removedIds);
     if (removed.length === 0) return false;
     const { id, role, term, configuration, progress, leadTransferee } = this.#raft.status();
     if (role !== "leader" || !removed.includes(id)) return false;
     if (leadTransferee !== NO_NODE) return true;
-    const staying = [...configuration.incoming].filter((voter) => !removed.includes(voter));
-    if (term === this.#triedIn || staying.length === 0) return false;
-    this.#toFurthest(term, staying, progress);
+    const remaining = [...configuration.incoming].filter((voter) => !removed.includes(voter));
+    if (term === this.#lastAttemptTerm || remaining.length === 0) return false;
+    this.#transferToMostAdvanced(term, remaining, progress);
     return true;
   }
 
@@ -47,16 +47,16 @@ export class LeavingLeader {
     const { id, role, term, configuration, progress, leadTransferee } = this.#raft.status();
     const others = [...configuration.incoming].filter((voter) => voter !== id && progress.get(voter)?.isRecentlyActive);
     if (role !== "leader" || leadTransferee !== NO_NODE || others.length === 0) return false;
-    this.#toFurthest(term, others, progress);
+    this.#transferToMostAdvanced(term, others, progress);
     return true;
   }
 
-  #toFurthest(term: Term, candidates: readonly NodeId[], progress: Status["progress"]): void {
-    this.#triedIn = term;
-    const [furthest] = candidates
+  #transferToMostAdvanced(term: Term, candidates: readonly NodeId[], progress: Status["progress"]): void {
+    this.#lastAttemptTerm = term;
+    const [mostAdvanced] = candidates
       .map((id) => ({ id, match: progress.get(id)?.match ?? 0 }))
       .toSorted((a, b) => b.match - a.match);
-    if (furthest) this.#raft.transferLeader(furthest.id);
+    if (mostAdvanced) this.#raft.transferLeader(mostAdvanced.id);
   }
 }
 

@@ -23,11 +23,11 @@ const MIN_FREE_BYTES = 256 * 1024 * 1024;
 export interface BacklogSpace {
   readonly disk: Disk;
   readonly folder: string;
-  readonly hasRoomFor: (bytes: number) => Promise<boolean>;
+  readonly hasFreeSpace: (bytes: number) => Promise<boolean>;
 }
 
 export interface LogBacklogOptions extends BacklogSpace {
-  readonly log: MemoryStorage;
+  readonly logId: MemoryStorage;
   readonly logger: Logger;
   /** Called when entries that `entries` could not return have been read. */
   readonly onLoaded: () => void;
@@ -68,7 +68,7 @@ export class LogBacklog {
   /** Undefined if the backlog is empty, or if a gap separates it from the log in memory. */
   get firstIndex(): Index | undefined {
     const newest = this.#segments.at(-1);
-    if (!newest || newest.last + 1 < this.#options.log.firstIndex()) return undefined;
+    if (!newest || newest.last + 1 < this.#options.logId.firstIndex()) return undefined;
     return must(this.#segments[0]).after + 1;
   }
 
@@ -77,32 +77,32 @@ export class LogBacklog {
   }
 
   term(index: Index): Term | undefined {
-    return this.#segmentOf(index + 1)?.terms.findLast((start) => start.index <= index)?.term;
+    return this.#findSegment(index + 1)?.terms.findLast((start) => start.index <= index)?.term;
   }
 
   /** Like `Storage.entries`. If the entries are not in memory, it starts to read them and returns none. */
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
-    const segment = this.#segmentOf(lo);
+    const segment = this.#findSegment(lo);
     if (!segment) return undefined;
-    const at = segment.chunks.findLastIndex(({ first }) => first <= lo);
-    const chunk = must(segment.chunks[at]);
+    const chunkIndex = segment.chunks.findLastIndex(({ first }) => first <= lo);
+    const chunk = must(segment.chunks[chunkIndex]);
     const cached = this.#cache.get(chunk) ?? [];
-    for (const next of segment.chunks.slice(at, at + READ_AHEAD_CHUNKS))
+    for (const next of segment.chunks.slice(chunkIndex, chunkIndex + READ_AHEAD_CHUNKS))
       if (!this.#cache.has(next)) void this.#load(segment, next);
     return limitEntries(cached.slice(lo - chunk.first, hi - chunk.first), maxSize);
   }
 
   /** Copies the log in memory up to `last`, which the caller then compacts. Calls must not overlap. */
   async extendTo(last: Index): Promise<void> {
-    const { disk, folder, log, hasRoomFor } = this.#options;
+    const { disk, folder, logId, hasFreeSpace } = this.#options;
     if (this.firstIndex === undefined) this.dropUpTo(Infinity);
-    const after = log.firstIndex() - 1;
+    const after = logId.firstIndex() - 1;
     const path = join(folder, `${last.toString(16).padStart(16, "0")}.backlog`);
-    const terms = [{ index: after, term: must(log.term(after)) }];
+    const terms = [{ index: after, term: must(logId.term(after)) }];
     const segment: Segment = { path, after, last, terms, chunks: [], bytes: 0 };
-    if (!(await hasRoomFor(MIN_FREE_BYTES))) throw new Error("the disk is almost full");
+    if (!(await hasFreeSpace(MIN_FREE_BYTES))) throw new Error("the disk is almost full");
     try {
-      await closing(await disk.open(path, "create"), (file) => this.#write(file, segment));
+      await useAndClose(await disk.open(path, "create"), (file) => this.#write(file, segment));
     } catch (error) {
       this.#remove(path);
       throw error;
@@ -117,23 +117,23 @@ export class LogBacklog {
     if (this.#segments.length === 0) this.#cache.clear();
   }
 
-  #segmentOf(index: Index): Segment | undefined {
+  #findSegment(index: Index): Segment | undefined {
     if (index < (this.firstIndex ?? Infinity)) return undefined;
     return this.#segments.find(({ last }) => index <= last);
   }
 
   /** Each write takes one chunk, or twice the entries that arrived during the previous one, so that it outpaces the clients. */
   async #write(file: DiskFile, segment: Segment): Promise<void> {
-    const { log } = this.#options;
+    const { logId } = this.#options;
     const { after, last, terms, chunks } = segment;
-    let seen = log.lastIndex();
+    let previousLastIndex = logId.lastIndex();
     for (let first = after + 1; first <= last;) {
-      const until = Math.min(last, first + 2 * Math.max(0, log.lastIndex() - seen));
-      seen = log.lastIndex();
+      const batchEnd = Math.min(last, first + 2 * Math.max(0, logId.lastIndex() - previousLastIndex));
+      previousLastIndex = logId.lastIndex();
       const position = segment.bytes;
       const buffers: Uint8Array[] = [];
-      while (first <= until) {
-        const entries = log.entries(first, last + 1, CHUNK_BYTES);
+      while (first <= batchEnd) {
+        const entries = logId.entries(first, last + 1, CHUNK_BYTES);
         if (!entries) throw new Error("a snapshot has replaced the log");
         for (const { index, term } of entries) if (term !== terms.at(-1)?.term) terms.push({ index, term });
         const encoded = encodeMessage(makeMessage({ type: MessageType.App, to: NO_NODE, entries }));
@@ -151,7 +151,7 @@ export class LogBacklog {
     if (this.#cache.size >= MAX_CACHED_CHUNKS) this.#cache.delete(must(this.#cache.keys().next().value));
     this.#cache.set(chunk, []);
     try {
-      const encoded = await closing(await disk.open(segment.path, "read"), (file) =>
+      const encoded = await useAndClose(await disk.open(segment.path, "read"), (file) =>
         file.read(chunk.position, chunk.bytes),
       );
       if (crc32c(encoded) !== chunk.crc) throw new Error(`checksum mismatch in ${segment.path}`);
@@ -172,7 +172,7 @@ export class LogBacklog {
   }
 }
 
-async function closing<T>(file: DiskFile, use: (file: DiskFile) => Promise<T>): Promise<T> {
+async function useAndClose<T>(file: DiskFile, use: (file: DiskFile) => Promise<T>): Promise<T> {
   try {
     return await use(file);
   } finally {

@@ -12,7 +12,7 @@ const MAX_HELD_BYTES = 128 * 1024 * 1024;
 
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
-  readonly log: MemoryStorage;
+  readonly logId: MemoryStorage;
   readonly retention: Pick<LogRetention, "needs" | "retainUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -20,7 +20,7 @@ export interface LogCompactorOptions {
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;
   /** A marker is on disk. */
-  readonly onMarked?: ((tookMs: number) => void) | undefined;
+  readonly onMarkerWritten?: ((durationMs: number) => void) | undefined;
 }
 
 /**
@@ -35,38 +35,38 @@ export class LogCompactor {
   }
 
   /** To be called once a synced batch of the store holds the index. */
-  async shorten({ index, confState }: StoredPosition): Promise<void> {
-    const { wal, log, retention, clock, logger, onMarked } = this.#options;
-    if (!log.createSnapshot(index, confState, undefined)) return;
-    const { metadata } = log.snapshot();
+  async compact({ index, confState }: StoredPosition): Promise<void> {
+    const { wal, logId, retention, clock, logger, onMarkerWritten } = this.#options;
+    if (!logId.createSnapshot(index, confState, undefined)) return;
+    const { metadata } = logId.snapshot();
     const startMs = clock.monotonicMs();
     await wal.append({ entries: [], snapshot: metadata, sync: true });
-    onMarked?.(clock.monotonicMs() - startMs);
+    onMarkerWritten?.(clock.monotonicMs() - startMs);
     await wal.releaseBelow(index);
     logger.info("saved snapshot", { "snapshot-index": index });
-    const compactIndex = this.#lastToGo(index);
-    if (compactIndex <= log.firstIndex() - 1) return;
+    const compactIndex = this.#lastCompactableIndex(index);
+    if (compactIndex <= logId.firstIndex() - 1) return;
     const canHold = (): boolean => this.#canHold(compactIndex);
     if (retention.needs(compactIndex) && !(await retention.retainUpTo(compactIndex, canHold))) return;
-    log.compact(compactIndex);
+    logId.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
   }
 
   #canHold(last: Index): boolean {
-    const { log, catchUpBytes } = this.#options;
+    const { logId, catchUpBytes } = this.#options;
     let bytes = 0;
-    for (let at = log.firstIndex(); at <= last; at++) bytes += log.dataBytes(at);
+    for (let entryIndex = logId.firstIndex(); entryIndex <= last; entryIndex++) bytes += logId.dataBytes(entryIndex);
     return bytes <= Math.min(MAX_HELD_BYTES, HELD_BYTES_FACTOR * catchUpBytes);
   }
 
   /** The newest entry up to a snapshot that is not kept for slow followers. */
-  #lastToGo(index: Index): Index {
-    const { log, catchUpEntries, catchUpBytes } = this.#options;
-    const from = Math.max(index - catchUpEntries + 1, log.firstIndex());
+  #lastCompactableIndex(index: Index): Index {
+    const { logId, catchUpEntries, catchUpBytes } = this.#options;
+    const from = Math.max(index - catchUpEntries + 1, logId.firstIndex());
     let bytes = 0;
-    for (let at = index; at >= from; at--) {
-      bytes += log.dataBytes(at);
-      if (bytes > catchUpBytes) return at;
+    for (let entryIndex = index; entryIndex >= from; entryIndex--) {
+      bytes += logId.dataBytes(entryIndex);
+      if (bytes > catchUpBytes) return entryIndex;
     }
     return from - 1;
   }

@@ -11,12 +11,12 @@ const RELEASE_DELAY_MS = 30_000;
 const BACKLOG_BYTES = 1024 * 1024 * 1024;
 
 export interface LogRetentionOptions {
-  readonly log: Pick<MemoryStorage, "firstIndex">;
+  readonly logId: Pick<MemoryStorage, "firstIndex">;
   readonly backlog: Pick<LogBacklog, "bytes" | "extendTo" | "dropUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The follower's match index. Undefined unless this member leads and is connected to the follower. */
-  readonly matchOf: (id: NodeId) => Index | undefined;
+  readonly matchIndex: (id: NodeId) => Index | undefined;
 }
 
 /** The state of a transfer, which its sender keeps up to date. */
@@ -45,13 +45,18 @@ export class LogRetention {
 
   /** Whether a follower that needs the entry `next` reads the backlog, or has just received a snapshot. */
   isCatchingUp(id: NodeId, next: Index): boolean {
-    return next < this.#options.log.firstIndex() || this.#holds.has(id);
+    return next < this.#options.logId.firstIndex() || this.#holds.has(id);
   }
 
   /** Retains the log for a follower whose snapshot is about to be taken. It replaces that follower's earlier hold. */
   hold(id: NodeId): HeldTransfer {
-    const { log, clock } = this.#options;
-    const hold: Hold = { isSending: true, sizeBytes: 0, after: log.firstIndex() - 1, neededAtMs: clock.monotonicMs() };
+    const { logId, clock } = this.#options;
+    const hold: Hold = {
+      isSending: true,
+      sizeBytes: 0,
+      after: logId.firstIndex() - 1,
+      neededAtMs: clock.monotonicMs(),
+    };
     this.#holds.set(id, hold);
     return hold;
   }
@@ -59,12 +64,12 @@ export class LogRetention {
   /** Releases the entries that no follower needs any more. */
   tick(): void {
     if (this.#holds.size === 0) return;
-    const { log, clock, matchOf } = this.#options;
+    const { logId, clock, matchIndex } = this.#options;
     const nowMs = clock.monotonicMs();
     for (const [id, hold] of this.#holds) {
-      const match = matchOf(id);
+      const match = matchIndex(id);
       hold.after = Math.max(hold.after, match ?? 0);
-      if (hold.isSending || (match !== undefined && match + 1 < log.firstIndex())) hold.neededAtMs = nowMs;
+      if (hold.isSending || (match !== undefined && match + 1 < logId.firstIndex())) hold.neededAtMs = nowMs;
       else if (nowMs - hold.neededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
     }
     this.#options.backlog.dropUpTo(this.#neededAfter);
@@ -82,13 +87,13 @@ export class LogRetention {
   async retainUpTo(index: Index, fitsInMemory: () => boolean): Promise<boolean> {
     const { backlog } = this.#options;
     const maxBytes = Math.max(BACKLOG_BYTES, ...Array.from(this.#holds.values(), ({ sizeBytes }) => sizeBytes));
-    if (backlog.bytes >= maxBytes) this.#giveUp(`the backlog has reached ${String(maxBytes)} bytes`);
+    if (backlog.bytes >= maxBytes) this.#dropAllHolds(`the backlog has reached ${String(maxBytes)} bytes`);
     else {
       try {
         await backlog.extendTo(index);
       } catch (error) {
         if (fitsInMemory()) return false;
-        this.#giveUp(messageOf(error));
+        this.#dropAllHolds(messageOf(error));
       }
     }
     backlog.dropUpTo(this.#neededAfter);
@@ -99,7 +104,7 @@ export class LogRetention {
     return Math.min(...Array.from(this.#holds.values(), ({ after }) => after));
   }
 
-  #giveUp(reason: string): void {
+  #dropAllHolds(reason: string): void {
     const fields = { "remote-peer-ids": Array.from(this.#holds.keys(), hexId).join(","), reason };
     this.#options.logger.warn(
       "dropped the Raft log backlog; followers that needed it will get another snapshot",

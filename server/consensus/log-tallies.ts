@@ -4,7 +4,7 @@ import { Distribution, doublingBounds } from "../base/distribution.ts";
 export const DISK_BOUNDS_S = doublingBounds(0.001, 14);
 
 /** Counters of the Raft log since the process started. They become metrics only at a scrape. */
-export class LogTallies {
+export class LogStats {
   readonly walSyncSeconds = new Distribution(DISK_BOUNDS_S);
   readonly walWriteSeconds = new Distribution(DISK_BOUNDS_S);
   /** The time to write a local snapshot's marker to the WAL. */

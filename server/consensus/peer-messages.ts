@@ -11,16 +11,16 @@ import type { ElectionHold } from "./election-hold.ts";
 import type { PauseDetector } from "./pause-detector.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import type { KnownMembers } from "./known-members.ts";
-import type { OtherData } from "./other-data.ts";
-import type { RemovalClaims } from "./removal-claims.ts";
-import type { RollbackGuard } from "./rollback-guard.ts";
+import type { IncompatiblePeers } from "./other-data.ts";
+import type { RemovalReports } from "./removal-claims.ts";
+import type { OlderCopyGuard } from "./rollback-guard.ts";
 
 /** How often, and how many times, it is looked whether this member has the vote that an order to lead needs. */
-const EARLY_LOOK_MS = 10;
-const MAX_EARLY_LOOKS = 50;
+const VOTER_POLL_MS = 10;
+const MAX_VOTER_POLLS = 50;
 /** How often, and how many times, it is looked whether there is a leader for whom a received database can be taken. */
-const LEADERLESS_LOOK_MS = 100;
-const MAX_LEADERLESS_LOOKS = 50;
+const LEADER_POLL_MS = 100;
+const MAX_LEADER_POLLS = 50;
 
 export interface PeerMessagesOptions {
   readonly selfId: NodeId;
@@ -28,17 +28,17 @@ export interface PeerMessagesOptions {
   readonly clock: Clock;
   readonly raft: RawNode;
   readonly members: KnownMembers;
-  readonly pauseDetector: Pick<PauseDetector, "look" | "stoodMs">;
+  readonly pauseDetector: Pick<PauseDetector, "check" | "pauseMs">;
   readonly electionTimeoutMs: number;
   readonly client: LogClient;
-  readonly removals: RemovalClaims;
+  readonly removalReports: RemovalReports;
   readonly electionHold: ElectionHold;
-  readonly rollback: RollbackGuard;
+  readonly olderCopyGuard: OlderCopyGuard;
   readonly catchUp: CatchUpWindow;
-  readonly otherData: OtherData;
+  readonly incompatiblePeers: IncompatiblePeers;
   /** Whether what is proposed now goes into the leader's log, or at once on its way there. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
-  readonly onCalled: (id: NodeId) => void;
+  readonly onPeerConnected: (id: NodeId) => void;
   /** Raft was told something. */
   readonly onStepped: () => void;
   /** A message breaks raft: the process has to end. */
@@ -47,36 +47,51 @@ export interface PeerMessagesOptions {
 
 /** What this member does with that which its peers send: raft gets the messages, the state's side the questions. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
-  const { selfId, clusterId, clock, raft, members, pauseDetector, client, removals, rollback, canPropose, onStepped } =
-    options;
+  const {
+    selfId,
+    clusterId,
+    clock,
+    raft,
+    members,
+    pauseDetector,
+    client,
+    removalReports,
+    olderCopyGuard,
+    canPropose,
+    onStepped,
+  } = options;
   const proposals = new ForwardedProposals({
     clock,
     canPropose,
     step: (message) => step(options, message),
-    termInOffice: () => {
+    leaderTerm: () => {
       const { role, term } = raft.basicStatus();
       return role === "leader" ? term : undefined;
     },
-    mayBeReplaced: () => pauseDetector.stoodMs >= options.electionTimeoutMs,
+    mayBeReplaced: () => pauseDetector.pauseMs >= options.electionTimeoutMs,
     maxWaitMs: 1.5 * options.electionTimeoutMs,
   });
   return {
-    ...client.questions,
+    ...client.requestHandlers,
     selfId,
     clusterId,
-    comparison: rollback,
-    look: () => {
-      pauseDetector.look();
+    comparison: olderCopyGuard,
+    checkForPause: () => {
+      pauseDetector.check();
     },
     onMessage(message) {
       // A removed member may still send; it must not disturb those who stay.
-      if (members.isRemoved(message.from) || options.electionHold.refuses(message.type) || rollback.refuses(message))
+      if (
+        members.isRemoved(message.from) ||
+        options.electionHold.shouldDrop(message.type) ||
+        olderCopyGuard.shouldDrop(message)
+      )
         return;
       if (message.type === MessageType.Prop) {
-        takeProposal(options, proposals, message);
-      } else if (message.type === MessageType.TimeoutNow) takeOrderToLead(options, message, MAX_EARLY_LOOKS);
+        handleProposal(options, proposals, message);
+      } else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
       else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
-      else if (message.type !== MessageType.TransferLeader || !isHandingOver(raft)) step(options, message);
+      else if (message.type !== MessageType.TransferLeader || !isTransferringLeadership(raft)) step(options, message);
     },
     onSnapshot: (message, body, onProgress) => receiveSnapshot(options, message, body, onProgress),
     isSnapshotStillUseful: (incoming, offered) => isStillUseful(raft, incoming, offered),
@@ -89,21 +104,21 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       raft.reportSnapshot(id, isDelivered);
       onStepped();
     },
-    onRemoved: (by) => {
-      removals.claim(by);
+    onRemoved: (reporter) => {
+      removalReports.report(reporter);
     },
-    onOtherData: (peer, difference) => {
-      options.otherData.note(peer, difference);
+    onDataMismatch: (peer, mismatch) => {
+      options.incompatiblePeers.report(peer, mismatch);
     },
-    onJoinedAgain: (id) => {
-      raft.forgetProgress(id);
-      removals.onJoinedAgain(id);
+    onRejoined: (id) => {
+      raft.resetMemberProgress(id);
+      removalReports.onRejoined(id);
     },
-    onCalled: options.onCalled,
-    onHangUp: (id) => {
-      proposals.hangUp(id);
+    onPeerConnected: options.onPeerConnected,
+    onPeerDisconnected: (id) => {
+      proposals.onPeerDisconnected(id);
     },
-    isLed: () => raft.basicStatus().leader !== NO_NODE,
+    hasLeader: () => raft.basicStatus().leader !== NO_NODE,
     isKnown: (id) => members.isKnown(id),
     isRemoved: (id) => members.isRemoved(id),
   };
@@ -114,24 +129,24 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
  * others may have a new leader, to which it must not be passed on. After less than an election timeout neither is so; after two
  * of them there is a new leader for sure, unless everybody stood still and nobody waits any more.
  */
-function takeProposal(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
+function handleProposal(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
   const { pauseDetector, raft, electionTimeoutMs } = options;
-  const { stoodMs } = pauseDetector;
-  if (stoodMs < electionTimeoutMs) proposals.take(message);
-  else if (stoodMs < 2 * electionTimeoutMs && raft.basicStatus().role === "leader") proposals.takeInOffice(message);
+  const { pauseMs } = pauseDetector;
+  if (pauseMs < electionTimeoutMs) proposals.submit(message);
+  else if (pauseMs < 2 * electionTimeoutMs && raft.basicStatus().role === "leader") proposals.submitAfterPause(message);
 }
 
 /** Raft would begin anew with whoever asks last; two that were told to stand would split the votes. */
-function isHandingOver(raft: RawNode): boolean {
+function isTransferringLeadership(raft: RawNode): boolean {
   return raft.basicStatus().leadTransferee !== NO_NODE;
 }
 
 /** An order to lead may come before the commit that gives this member its vote: they travel on different streams. */
-function takeOrderToLead(options: PeerMessagesOptions, message: Message, looks: number): void {
+function handleTimeoutNow(options: PeerMessagesOptions, message: Message, pollsLeft: number): void {
   const { raft, selfId, clock } = options;
-  if (looks > 0 && !raft.status().configuration.incoming.has(selfId)) {
-    clock.after(EARLY_LOOK_MS, () => {
-      takeOrderToLead(options, message, looks - 1);
+  if (pollsLeft > 0 && !raft.status().configuration.incoming.has(selfId)) {
+    clock.after(VOTER_POLL_MS, () => {
+      handleTimeoutNow(options, message, pollsLeft - 1);
     });
     return;
   }
@@ -156,10 +171,10 @@ function step({ raft, onStepped, onFailure }: PeerMessagesOptions, message: Mess
  */
 function isStillUseful(raft: RawNode, incoming: Message, offered: Message): boolean {
   // Nobody sends two at a time: the first has ended, even if nothing told so.
-  if (incoming.from === offered.from || !raft.canTakeSnapshot(incoming)) return false;
-  const isOfEarlierLeader = offered.term < raft.basicStatus().term;
+  if (incoming.from === offered.from || !raft.canAcceptSnapshot(incoming)) return false;
+  const isFromEarlierLeader = offered.term < raft.basicStatus().term;
   const logBeginsAfter = offered.index;
-  return isOfEarlierLeader || (logBeginsAfter > 0 && must(incoming.snapshot).metadata.index >= logBeginsAfter);
+  return isFromEarlierLeader || (logBeginsAfter > 0 && must(incoming.snapshot).metadata.index >= logBeginsAfter);
 }
 
 /** Brings the database of a snapshot to the disk and then the message to raft, which decides whether it wants it. */
@@ -173,20 +188,20 @@ async function receiveSnapshot(
   const metadata = message.snapshot?.metadata;
   if (!metadata) throw new Error("the snapshot message has no metadata");
   const store = await client.receiveSnapshot(metadata, body, onProgress);
-  await whileLeaderless(options, message);
-  const before = raft.basicStatus().commit;
+  await waitForLeader(options, message);
+  const previousCommit = raft.basicStatus().commit;
   step(options, message);
   // Raft ignores a database that is no newer than its log, or that comes from a leader of the past.
-  const isTaken = before < metadata.index && raft.basicStatus().commit === metadata.index;
-  if (!isTaken) return client.dropSnapshot(store);
+  const isAccepted = previousCommit < metadata.index && raft.basicStatus().commit === metadata.index;
+  if (!isAccepted) return client.dropSnapshot(store);
   client.keepSnapshot(metadata.index, store);
 }
 
 /** A database that arrives during an election is taken once the new leader is known to have what is in it. */
-async function whileLeaderless({ raft, clock }: PeerMessagesOptions, { term }: Message): Promise<void> {
-  for (let looks = 0; looks < MAX_LEADERLESS_LOOKS; looks++) {
+async function waitForLeader({ raft, clock }: PeerMessagesOptions, { term }: Message): Promise<void> {
+  for (let polls = 0; polls < MAX_LEADER_POLLS; polls++) {
     const status = raft.basicStatus();
     if (status.leader !== NO_NODE || status.term <= term) return;
-    await pause(clock, LEADERLESS_LOOK_MS);
+    await pause(clock, LEADER_POLL_MS);
   }
 }

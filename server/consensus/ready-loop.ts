@@ -10,8 +10,8 @@ import type { RawNode } from "../raft/raw-node.ts";
 import type { Ready } from "../raft/ready.ts";
 import type { Wal } from "../wal/wal.ts";
 import { DeferredCommit } from "./deferred-commit.ts";
-import type { HeartbeatPace } from "./heartbeat-pace.ts";
-import { joinedMessages } from "./joined-messages.ts";
+import type { HeartbeatMonitor } from "./heartbeat-pace.ts";
+import { mergeMessages } from "./joined-messages.ts";
 import type { StuckDisk } from "./stuck-disk.ts";
 
 /** The most batches of proposals that are submitted in one event-loop iteration. */
@@ -26,7 +26,7 @@ export interface ReadyLoopOptions {
   readonly wal: Wal;
   readonly network: Network;
   readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
-  readonly heartbeats?: HeartbeatPace | undefined;
+  readonly heartbeats?: HeartbeatMonitor | undefined;
   readonly stuckDisk?: StuckDisk | undefined;
   /** Whether a quorum has confirmed the leader since this member last paused or became leader (`pause-detector`). */
   readonly isCurrent: () => boolean;
@@ -79,9 +79,9 @@ export class ReadyLoop {
   schedule(): void {
     if (this.#isScheduled || this.#isStopped) return;
     this.#isScheduled = true;
-    this.#options.clock.nextTurn(() => {
+    this.#options.clock.nextIteration(() => {
       this.#isScheduled = false;
-      this.turnNow();
+      this.runNow();
     });
   }
 
@@ -89,10 +89,10 @@ export class ReadyLoop {
    * Runs the loop immediately, for output that must not wait behind this iteration's client requests. Call it only from
    * an event-loop callback of its own.
    */
-  turnNow(): void {
+  runNow(): void {
     if (this.#isStopped) return;
     try {
-      this.#turn();
+      this.#run();
     } catch (error) {
       this.#options.onFailure(error);
     }
@@ -115,10 +115,10 @@ export class ReadyLoop {
     const { leader } = raft.basicStatus();
     // A leader that has been deposed without knowing it would lose the proposal.
     if (leader === selfId) return this.#options.isCurrent();
-    return leader !== NO_NODE && network.isFlowing(leader);
+    return leader !== NO_NODE && network.canSendNow(leader);
   }
 
-  #turn(): void {
+  #run(): void {
     const { raft, client } = this.#options;
     if (client.proposals.hasQueued) {
       // Report a leader change first. That cancels the proposals that only the previous leader may make, before they
@@ -179,7 +179,7 @@ export class ReadyLoop {
 
   #send(): void {
     if (this.#outgoing.length === 0) return;
-    const messages = joinedMessages(this.#outgoing);
+    const messages = mergeMessages(this.#outgoing);
     this.#outgoing = [];
     this.#options.network.send(messages);
   }
@@ -195,7 +195,7 @@ export class ReadyLoop {
     this.#lastAppend = written.then(
       () => {
         append.isWritten = true;
-        this.#endAppends();
+        this.#completeAppends();
       },
       (error: unknown) => {
         this.#options.onFailure(error);
@@ -207,7 +207,7 @@ export class ReadyLoop {
    * Reports finished appends to Raft in their original order. An append that waited for a snapshot can resolve after a
    * later one that shared its sync.
    */
-  #endAppends(): void {
+  #completeAppends(): void {
     for (let first = this.#appends.peek(); first?.isWritten && !this.#isStopped; first = this.#appends.peek()) {
       this.#appends.take();
       this.#appended(first.message);
@@ -234,7 +234,7 @@ export class ReadyLoop {
       hardState !== undefined && (hardState.term !== this.#hardState.term || hardState.vote !== this.#hardState.vote);
     const sync = entries.length > 0 || changesVote || snapshot !== undefined;
     this.#commit.onAppend(entries);
-    const isDeferred = !sync && (!hardState || this.#commit.defers(this.#hardState.commit));
+    const isDeferred = !sync && (!hardState || this.#commit.tryDefer(this.#hardState.commit));
     if (hardState) this.#hardState = hardState;
     const written = this.#options.wal.append({ entries, hardState, snapshot: snapshot?.metadata, sync, isDeferred });
     return this.#options.stuckDisk?.watch(written) ?? written;
@@ -265,7 +265,7 @@ export class ReadyLoop {
     const { selfId, raft } = this.#options;
     for (const response of done.responses) {
       if (response.to === selfId) raft.step(response);
-      else if (this.#isNeedless(response, done)) continue;
+      else if (this.#isRedundant(response, done)) continue;
       else {
         if (response.type === MessageType.AppResp) this.#lastAcknowledgement = response;
         this.#outgoing.push(response);
@@ -279,10 +279,10 @@ export class ReadyLoop {
    * acknowledgement that led to that commit. If the leader does need it, the leader asks again after the next
    * heartbeat. The commit index is not new then, so that append is acknowledged.
    */
-  #isNeedless({ type, to, term, index, reject }: Message, written: Message): boolean {
+  #isRedundant({ type, to, term, index, reject }: Message, written: Message): boolean {
     const last = this.#lastAcknowledgement;
-    const isCommitAlone = written.commit > 0 && written.entries.length === 0 && !written.snapshot;
-    if (!isCommitAlone || type !== MessageType.AppResp || reject || !last || last.reject) return false;
+    const isCommitOnly = written.commit > 0 && written.entries.length === 0 && !written.snapshot;
+    if (!isCommitOnly || type !== MessageType.AppResp || reject || !last || last.reject) return false;
     return last.to === to && last.term === term && last.index === index;
   }
 }

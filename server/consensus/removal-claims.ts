@@ -3,14 +3,14 @@ import type { Clock } from "../ports/clock.ts";
 import type { RemovalDispute } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import { isVoteLost } from "./lost-vote.ts";
+import { lacksQuorum } from "./lost-vote.ts";
 
 /** After so long those who cannot be reached are not waited for any more: streams have been opened by then, or are dead. */
-const PATIENCE_MS = 5000;
+const PEER_WAIT_MS = 5000;
 /** So many election timeouts later a removed member has given up its leader, whose last heartbeat came before the claim. */
-const ELECTIONS = 3;
+const LEADER_LOSS_TIMEOUTS = 3;
 
-export interface RemovalClaimsOptions {
+export interface RemovalReportsOptions {
   readonly raft: Pick<RawNode, "status">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -21,7 +21,7 @@ export interface RemovalClaimsOptions {
   /** Whom a working cluster has refuted before this process began. */
   readonly refuted: readonly NodeId[];
   /** The cluster has removed this member, as these say. */
-  readonly onRemoved: (claimants: readonly NodeId[]) => void;
+  readonly onRemoved: (reporters: readonly NodeId[]) => void;
   /** To be remembered, in the place of what was said before: the power may fail at any moment. */
   readonly onDisputed: (dispute: RemovalDispute) => void;
 }
@@ -36,95 +36,95 @@ export interface RemovalClaimsOptions {
  * found a second one out of the old majority. Who has not heard a leader since it started does not stand for election while
  * somebody claims that it was removed, and believes it if none comes.
  */
-export class RemovalClaims {
-  readonly #options: RemovalClaimsOptions;
-  readonly #claimants = new Set<NodeId>();
+export class RemovalReports {
+  readonly #options: RemovalReportsOptions;
+  readonly #reporters = new Set<NodeId>();
   /** Claimants from before this process had a leader. */
-  readonly #doubted = new Set<NodeId>();
+  readonly #unconfirmed = new Set<NodeId>();
   readonly #refuted: Set<NodeId>;
   #isWaiting = false;
 
-  constructor(options: RemovalClaimsOptions) {
+  constructor(options: RemovalReportsOptions) {
     this.#options = options;
     this.#refuted = new Set(options.refuted);
   }
 
   /** A peer refuses this member as one that was removed. */
-  claim(by: NodeId): void {
-    if (this.#refuted.has(by)) return;
-    this.#claimants.add(by);
+  report(reporter: NodeId): void {
+    if (this.#refuted.has(reporter)) return;
+    this.#reporters.add(reporter);
     if (this.#isMinority(() => true)) {
-      this.#end();
+      this.#confirmRemoval();
       return;
     }
-    if (!this.#options.hasHadLeader() && !this.#doubted.has(by)) {
-      this.#doubted.add(by);
-      this.#tellDispute();
+    if (!this.#options.hasHadLeader() && !this.#unconfirmed.has(reporter)) {
+      this.#unconfirmed.add(reporter);
+      this.#saveDispute();
     }
-    if (!this.#isWaiting) this.#wait();
+    if (!this.#isWaiting) this.#scheduleDecision();
   }
 
   /** There is a leader, elected after all that was said before there was one: it settles the doubt, though not yet who is right for good. */
   onLeader(): void {
-    if (this.#doubted.size === 0) return;
-    this.#doubted.clear();
-    this.#tellDispute();
+    if (this.#unconfirmed.size === 0) return;
+    this.#unconfirmed.clear();
+    this.#saveDispute();
   }
 
   /** A peer has another disk, and is a member of this member's cluster: it has forgotten why it was wrong. */
-  onJoinedAgain(peer: NodeId): void {
-    if (this.#refuted.delete(peer)) this.#tellDispute();
+  onRejoined(peer: NodeId): void {
+    if (this.#refuted.delete(peer)) this.#saveDispute();
   }
 
   /** Whether this member must not stand for election. */
-  get isInDoubt(): boolean {
+  get blocksCampaign(): boolean {
     return this.#isWaiting && !this.#options.hasHadLeader();
   }
 
-  #wait(): void {
+  #scheduleDecision(): void {
     const { clock, electionTimeoutMs, isConnected, hasHadLeader } = this.#options;
     this.#isWaiting = true;
-    const end = clock.after(Math.max(PATIENCE_MS, ELECTIONS * electionTimeoutMs), () => {
+    const decisionTimer = clock.after(Math.max(PEER_WAIT_MS, LEADER_LOSS_TIMEOUTS * electionTimeoutMs), () => {
       this.#isWaiting = false;
-      if (this.#isLed || (hasHadLeader() && !this.#isMinority(isConnected))) this.#refute();
-      else this.#end();
+      if (this.#hasLeader || (hasHadLeader() && !this.#isMinority(isConnected))) this.#refute();
+      else this.#confirmRemoval();
     });
-    clock.after(ELECTIONS * electionTimeoutMs, () => {
-      if (!this.#isLed) return;
-      end.cancel();
+    clock.after(LEADER_LOSS_TIMEOUTS * electionTimeoutMs, () => {
+      if (!this.#hasLeader) return;
+      decisionTimer.cancel();
       this.#isWaiting = false;
       this.#refute();
     });
   }
 
-  #end(): void {
-    this.#options.onRemoved([...this.#claimants]);
+  #confirmRemoval(): void {
+    this.#options.onRemoved([...this.#reporters]);
   }
 
   /** Whoever was removed has no leader any more some elections later. */
-  get #isLed(): boolean {
+  get #hasLeader(): boolean {
     return this.#options.raft.status().leader !== NO_NODE;
   }
 
   #refute(): void {
-    const ids = [...this.#claimants];
+    const ids = [...this.#reporters];
     this.#options.logger.warn(
       "a peer reports this member as removed, but the majority does not. If that peer was bootstrapped again " +
         "or started with --force-new-cluster, stop it, remove its data directory, and add it as a new member",
       { "remote-peer-ids": ids.map(hexId) },
     );
-    if (this.#isLed) for (const id of ids) this.#refuted.add(id);
-    this.#claimants.clear();
-    this.#doubted.clear();
-    this.#tellDispute();
+    if (this.#hasLeader) for (const id of ids) this.#refuted.add(id);
+    this.#reporters.clear();
+    this.#unconfirmed.clear();
+    this.#saveDispute();
   }
 
-  #tellDispute(): void {
-    this.#options.onDisputed({ doubted: [...this.#doubted], refuted: [...this.#refuted] });
+  #saveDispute(): void {
+    this.#options.onDisputed({ unconfirmed: [...this.#unconfirmed], refuted: [...this.#refuted] });
   }
 
   /** Whether this member and those with it, as far as they count, are no majority. */
-  #isMinority(counts: (id: NodeId) => boolean): boolean {
-    return isVoteLost(this.#options.raft, (id) => !this.#claimants.has(id) && !this.#refuted.has(id) && counts(id));
+  #isMinority(isCounted: (id: NodeId) => boolean): boolean {
+    return lacksQuorum(this.#options.raft, (id) => !this.#reporters.has(id) && !this.#refuted.has(id) && isCounted(id));
   }
 }

@@ -6,7 +6,7 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { LogRetention } from "./log-retention.ts";
 
-export interface SnapshotSendingOptions {
+export interface SnapshotDispatcherOptions {
   readonly raft: Pick<RawNode, "status" | "reportSnapshot">;
   readonly log: Pick<MemoryStorage, "firstIndex">;
   readonly retention: Pick<LogRetention, "hold">;
@@ -17,12 +17,12 @@ export interface SnapshotSendingOptions {
 }
 
 /** The whole state on its way to followers that are too far behind. */
-export class SnapshotSending {
-  readonly #options: SnapshotSendingOptions;
+export class SnapshotDispatcher {
+  readonly #options: SnapshotDispatcherOptions;
   /** Who is being sent a database. */
-  readonly #underWay = new Set<NodeId>();
+  readonly #inFlight = new Set<NodeId>();
 
-  constructor(options: SnapshotSendingOptions) {
+  constructor(options: SnapshotDispatcherOptions) {
     this.#options = options;
   }
 
@@ -33,11 +33,11 @@ export class SnapshotSending {
   async send(message: Message): Promise<void> {
     const { raft, log, retention, network, client, onStepped } = this.#options;
     const { to } = message;
-    if (this.#underWay.has(to)) return;
-    this.#underWay.add(to);
+    if (this.#inFlight.has(to)) return;
+    this.#inFlight.add(to);
     const transfer = retention.hold(to);
     const done = (): void => {
-      this.#underWay.delete(to);
+      this.#inFlight.delete(to);
       transfer.isSending = false;
     };
     const offered = await client.offerSnapshot(() => !this.#hasCaughtUp(to));

@@ -39,15 +39,15 @@ export function parseSize(text: string): number | undefined {
 }
 
 /** What is a member, whoever came first before the others: of too many only the first count. */
-export function inOrder(written: readonly RegisteredMember[]): readonly RegisteredMember[] {
-  const members = written.filter(({ peers }) => peers.includes("="));
+export function sortByRegistration(entries: readonly RegisteredMember[]): readonly RegisteredMember[] {
+  const members = entries.filter(({ peers }) => peers.includes("="));
   return members.toSorted((a, b) => Number(a.createRevision - b.createRevision));
 }
 
 /** Whether there is no place for a member: others came first. `members` are in order. */
 export function isFull(members: readonly { readonly key: string }[], self: string, size: number): boolean {
-  const place = members.findIndex(({ key }) => key === self);
-  return (place < 0 ? members.length : place) >= size;
+  const position = members.findIndex(({ key }) => key === self);
+  return (position < 0 ? members.length : position) >= size;
 }
 
 /** The founding members in the form of `--initial-cluster`. */

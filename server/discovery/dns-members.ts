@@ -10,7 +10,7 @@ export interface NameResolver {
 }
 
 /** Whose SRV records are asked for, and by whom. */
-export interface DnsQuestion {
+export interface DnsDiscoveryOptions {
   readonly domain: string;
   readonly serviceName: string | undefined;
   /** This member's name and the peer URLs that it advertises: a record with the same address is its own. */
@@ -30,72 +30,77 @@ const SERVICES = [
  * The founding members in the form of `--initial-cluster`, from SRV records (etcd's srv.GetCluster). The others have
  * numbers for names, as records have none; a member's id does not depend on it. Rejects where this member is not there.
  */
-export async function dnsMembers(question: DnsQuestion): Promise<string> {
-  const { domain, serviceName, selfName, logger } = question;
+export async function dnsMembers(options: DnsDiscoveryOptions): Promise<string> {
+  const { domain, serviceName, selfName, logger } = options;
   const suffix = serviceName === undefined ? "" : `-${serviceName}`;
-  const found: string[] = [];
-  const flaws: string[] = [];
+  const allMembers: string[] = [];
+  const problems: string[] = [];
   for (const { scheme, service } of SERVICES) {
     const name = service + suffix;
-    const { members, flaw } = await membersOf(question, scheme, name);
-    found.push(...members);
-    if (flaw !== undefined) flaws.push(`error querying DNS SRV records for _${name} ${flaw}`);
+    const { members, problem } = await lookUpService(options, scheme, name);
+    allMembers.push(...members);
+    if (problem !== undefined) problems.push(`error querying DNS SRV records for _${name} ${problem}`);
     logger.info(`get cluster for ${service} SRV`, {
       "service-scheme": scheme,
       "service-name": name,
       "discovery-srv": domain,
       "found-cluster": members,
-      ...(flaw !== undefined && { error: flaw }),
+      ...(problem !== undefined && { error: problem }),
     });
   }
-  if (found.length === 0) throw new Error(flaws.join("\n"));
-  for (const node of found) logger.info("got bootstrap from DNS for etcd-server", { node });
-  if (found.some((member) => member.startsWith(`${selfName}=`))) return found.join(",");
+  if (allMembers.length === 0) throw new Error(problems.join("\n"));
+  for (const node of allMembers) logger.info("got bootstrap from DNS for etcd-server", { node });
+  if (allMembers.some((member) => member.startsWith(`${selfName}=`))) return allMembers.join(",");
   throw new Error(
     `cannot find local etcd member ${JSON.stringify(selfName)} in SRV records: one record must resolve to ` +
       "a URL in --initial-advertise-peer-urls",
   );
 }
 
-interface Found {
+interface LookupResult {
   readonly members: readonly string[];
   /** Why there are none. */
-  readonly flaw: string | undefined;
+  readonly problem: string | undefined;
 }
 
-async function membersOf(question: DnsQuestion, scheme: "http" | "https", service: string): Promise<Found> {
-  const { domain, selfName, resolver } = question;
+async function lookUpService(
+  options: DnsDiscoveryOptions,
+  scheme: "http" | "https",
+  service: string,
+): Promise<LookupResult> {
+  const { domain, selfName, resolver } = options;
   const members: string[] = [];
-  let flaw: string | undefined;
+  let problem: string | undefined;
   try {
-    const own = await ownPlaces(question);
-    let next = 0;
+    const ownUrls = await resolveOwnUrls(options);
+    let nextNumber = 0;
     for (const { name: target, port } of await resolver.srv(`_${service}._tcp.${domain}`)) {
       const host = target.replace(/\.$/, "");
-      const place = await placeOf(resolver, host, port).catch((error: unknown) => {
-        flaw = (error as Error).message;
+      const address = await resolveHostPort(resolver, host, port).catch((error: unknown) => {
+        problem = (error as Error).message;
       });
-      if (place === undefined) continue;
-      const ownUrl = own.get(place);
-      const name = ownUrl ? selfName : String(next++);
+      if (address === undefined) continue;
+      const ownUrl = ownUrls.get(address);
+      const name = ownUrl ? selfName : String(nextNumber++);
       const url = `${scheme}://${host.includes(":") ? `[${host}]` : host}:${String(port)}`;
       if (ownUrl === undefined || ownUrl.scheme === scheme) members.push(`${name}=${url}`);
       else {
-        flaw = `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl.text}`;
+        problem = `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl.text}`;
       }
     }
   } catch (error) {
-    flaw = (error as Error).message;
+    problem = (error as Error).message;
   }
-  return { members, flaw: members.length > 0 ? undefined : (flaw ?? "no records found") };
+  return { members, problem: members.length > 0 ? undefined : (problem ?? "no records found") };
 }
 
-async function ownPlaces({ advertised, resolver }: DnsQuestion): Promise<ReadonlyMap<string, ServerUrl>> {
-  const places = new Map<string, ServerUrl>();
-  for (const url of advertised) if ("host" in url) places.set(await placeOf(resolver, url.host, url.port), url);
-  return places;
+async function resolveOwnUrls({ advertised, resolver }: DnsDiscoveryOptions): Promise<ReadonlyMap<string, ServerUrl>> {
+  const urlsByAddress = new Map<string, ServerUrl>();
+  for (const url of advertised)
+    if ("host" in url) urlsByAddress.set(await resolveHostPort(resolver, url.host, url.port), url);
+  return urlsByAddress;
 }
 
-async function placeOf(resolver: NameResolver, host: string, port: number): Promise<string> {
+async function resolveHostPort(resolver: NameResolver, host: string, port: number): Promise<string> {
   return `${await resolver.address(host)}:${String(port)}`;
 }

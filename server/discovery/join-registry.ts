@@ -3,12 +3,12 @@ import { pause } from "../ports/pause.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
-import { initialClusterText, inOrder, isFull, parseSize } from "./discovery-registry.ts";
+import { initialClusterText, sortByRegistration, isFull, parseSize } from "./discovery-registry.ts";
 import type { RegisteredMember, RegistryKeys } from "./discovery-registry.ts";
 
 /** The first pause before the registry is asked again, and how often it doubles (etcd's maxExponentialRetries). */
 const FIRST_PAUSE_MS = 2000;
-const DOUBLINGS_MAX = 7;
+const MAX_DOUBLINGS = 7;
 
 /** What a discovery service has to offer; every call may fail, and is tried again. */
 export interface Registry {
@@ -16,7 +16,7 @@ export interface Registry {
   membersUnder(prefix: string): Promise<{ readonly members: readonly RegisteredMember[]; readonly revision: bigint }>;
   write(key: string, value: string): Promise<void>;
   /** Resolves once something under the prefix is written at a revision or later. */
-  changed(prefix: string, fromRevision: bigint): Promise<void>;
+  waitForChange(prefix: string, fromRevision: bigint): Promise<void>;
 }
 
 /** Who joins, what with, and what it tells the others. */
@@ -36,47 +36,53 @@ export interface JoiningMember {
  */
 export async function joinRegistry(member: JoiningMember): Promise<string> {
   const { registry, keys, peers, logger } = member;
-  await insist(member, "cluster status check", () => standing(member));
-  await insist(member, "register member itself", () => registry.write(keys.self, peers));
+  await retryWithBackoff(member, "cluster status check", () => readClusterStatus(member));
+  await retryWithBackoff(member, "register member itself", () => registry.write(keys.self, peers));
   logger.info("register member itself successfully", { memberKey: keys.self, memberInfo: peers });
   for (;;) {
-    const { size, members, revision } = await insist(member, "cluster status check", () => standing(member));
+    const { size, members, revision } = await retryWithBackoff(member, "cluster status check", () =>
+      readClusterStatus(member),
+    );
     if (members.length >= size) {
       const cluster = initialClusterText(members, size);
       logger.info("discovery joined cluster successfully", { cluster });
       return cluster;
     }
     logger.info("waiting for peers from discovery service", { clusterSize: size, "found-peers": members.length });
-    await insist(member, "wait for peers", () => registry.changed(keys.members, revision + 1n));
+    await retryWithBackoff(member, "wait for peers", () => registry.waitForChange(keys.members, revision + 1n));
   }
 }
 
-interface Standing {
+interface ClusterStatus {
   readonly size: number;
   readonly members: readonly RegisteredMember[];
   readonly revision: bigint;
 }
 
-async function standing({ registry, keys }: JoiningMember): Promise<Standing> {
+async function readClusterStatus({ registry, keys }: JoiningMember): Promise<ClusterStatus> {
   const text = await registry.value(keys.size);
   if (text === undefined) throw discoveryFailure("discovery: size key not found");
   const size = parseSize(text);
   if (size === undefined) throw discoveryFailure("discovery: size key is bad");
-  const { members: written, revision } = await registry.membersUnder(keys.members);
-  const members = inOrder(written);
+  const { members: entries, revision } = await registry.membersUnder(keys.members);
+  const members = sortByRegistration(entries);
   if (isFull(members, keys.self, size)) throw discoveryFailure("discovery: cluster is full");
   return { size, members, revision };
 }
 
-async function insist<T>({ clock, logger }: JoiningMember, reason: string, attempt: () => Promise<T>): Promise<T> {
+async function retryWithBackoff<T>(
+  { clock, logger }: JoiningMember,
+  reason: string,
+  attempt: () => Promise<T>,
+): Promise<T> {
   for (let retries = 0; ; retries++) {
     try {
       return await attempt();
     } catch (error) {
       if (error instanceof BootstrapError) throw error;
-      const pauseMs = FIRST_PAUSE_MS * 2 ** Math.min(retries, DOUBLINGS_MAX);
-      const told = { reason, backoff: `${String(pauseMs / 1000)}s`, error: (error as Error).message };
-      logger.warn("retry connecting to discovery service", told);
+      const pauseMs = FIRST_PAUSE_MS * 2 ** Math.min(retries, MAX_DOUBLINGS);
+      const fields = { reason, backoff: `${String(pauseMs / 1000)}s`, error: (error as Error).message };
+      logger.warn("retry connecting to discovery service", fields);
       await pause(clock, pauseMs);
     }
   }

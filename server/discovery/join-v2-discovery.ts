@@ -10,8 +10,8 @@ import { NoV2KeysError, UnavailableError, V2_NODE_EXISTS, V2KeysError, type V2Ke
 
 /** The first pause before the service is asked again, how often it doubles, and how often it is asked at all (etcd's numbers). */
 const FIRST_PAUSE_MS = 2000;
-const DOUBLINGS_MAX = 7;
-const RETRIES_MAX = 2 ** 32 - 1;
+const MAX_DOUBLINGS = 7;
+const MAX_RETRIES = 2 ** 32 - 1;
 
 /** Who joins, what with, and what it tells the others. */
 export interface JoiningMember {
@@ -33,16 +33,16 @@ export interface JoiningMember {
 export async function joinV2Discovery(member: JoiningMember): Promise<string> {
   const retries = new Retries(member);
   // Whoever finds the cluster full leaves no trace in it.
-  await standing(member, retries);
+  await readStatusWithRetries(member, retries);
   await register(member);
   for (;;) {
-    const found = await othersToo(member, await standing(member, retries));
-    if (found instanceof UnavailableError) await retries.wait("waiting for other nodes", found);
-    else return initialClusterText(found);
+    const result = await waitForMembers(member, await readStatusWithRetries(member, retries));
+    if (result instanceof UnavailableError) await retries.wait("waiting for other nodes", result);
+    else return initialClusterText(result);
   }
 }
 
-interface Standing {
+interface ClusterStatus {
   readonly size: number;
   /** In the order of their coming, with the last part of their keys. */
   readonly members: readonly V2Node[];
@@ -50,10 +50,10 @@ interface Standing {
 }
 
 /** How many are wanted, and who is there; asked until the service can be reached. */
-async function standing(member: JoiningMember, retries: Retries): Promise<Standing> {
+async function readStatusWithRetries(member: JoiningMember, retries: Retries): Promise<ClusterStatus> {
   for (;;) {
     try {
-      return await ask(member);
+      return await readClusterStatus(member);
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
       await retries.wait("cluster status check", error);
@@ -61,17 +61,17 @@ async function standing(member: JoiningMember, retries: Retries): Promise<Standi
   }
 }
 
-async function ask(member: JoiningMember): Promise<Standing> {
+async function readClusterStatus(member: JoiningMember): Promise<ClusterStatus> {
   const { keys, folder } = member;
-  const size = await sizeIn(keys, posix.join("/", folder, "_config/size"));
-  const { node, index } = await keys.get(folder).catch(fail);
-  const named = node.nodes.map((inside) => ({ ...inside, key: posix.basename(inside.key) }));
-  const members = named.filter(({ key }) => key !== "_config").toSorted((a, b) => a.createdIndex - b.createdIndex);
+  const size = await readClusterSize(keys, posix.join("/", folder, "_config/size"));
+  const { node, index } = await keys.get(folder).catch(throwRetryableOrFatal);
+  const children = node.nodes.map((child) => ({ ...child, key: posix.basename(child.key) }));
+  const members = children.filter(({ key }) => key !== "_config").toSorted((a, b) => a.createdIndex - b.createdIndex);
   if (isFull(members, selfName(member), size)) throw discoveryFailure("discovery: cluster is full");
   return { size, members: members.slice(0, size), index };
 }
 
-async function sizeIn(keys: V2Keys, path: string): Promise<number> {
+async function readClusterSize(keys: V2Keys, path: string): Promise<number> {
   const { node } = await keys.get(path).catch((error: unknown) => {
     if (error instanceof V2KeysError) {
       const advice = `write the cluster size to ${path}, using a new token for each cluster`;
@@ -80,7 +80,7 @@ async function sizeIn(keys: V2Keys, path: string): Promise<number> {
     if (error instanceof NoV2KeysError) {
       throw discoveryFailure("discovery: bad discovery endpoint", "--discovery must point to an etcd v2 keys API");
     }
-    return fail(error);
+    return throwRetryableOrFatal(error);
   });
   const size = /^\d+$/.test(node.value) ? parseSize(node.value) : undefined;
   if (size === undefined) throw discoveryFailure("discovery: size key is bad");
@@ -97,16 +97,16 @@ async function register(member: JoiningMember): Promise<void> {
         "if this member was bootstrapped before, check its data directory; otherwise use a new discovery token";
       throw discoveryFailure("discovery: found duplicate id", advice);
     }
-    return giveUp(error);
+    return throwFatal(error);
   });
   // The folder is listed next, perhaps by another member of the service: that one has to know of the key by then.
-  await keys.changeAfter(node.createdIndex - 1, path, "key").catch(giveUp);
+  await keys.waitForChange(node.createdIndex - 1, path, "key").catch(throwFatal);
 }
 
 /** Everybody, once as many have come as are wanted; or that the service went away meanwhile. */
-async function othersToo(
+async function waitForMembers(
   member: JoiningMember,
-  { size, members, index }: Standing,
+  { size, members, index }: ClusterStatus,
 ): Promise<readonly V2Node[] | UnavailableError> {
   const { keys, folder, logger } = member;
   for (const { key } of members) {
@@ -114,18 +114,18 @@ async function othersToo(
     else logger.info("found peer from discovery server", { peer: key });
   }
   const all = [...members];
-  let from = index;
+  let lastIndex = index;
   while (all.length < size) {
     const counts = { "found-peers": all.length, "needed-peers": size - all.length };
     logger.info("found peers from discovery server; waiting for more", counts);
     try {
-      const { node } = await keys.changeAfter(from, folder, "folder");
+      const { node } = await keys.waitForChange(lastIndex, folder, "folder");
       logger.info("found peer from discovery server", { peer: posix.basename(node.key) });
       all.push(node);
-      from = node.modifiedIndex;
+      lastIndex = node.modifiedIndex;
     } catch (error) {
       if (error instanceof UnavailableError) return error;
-      fail(error);
+      throwRetryableOrFatal(error);
     }
   }
   logger.info("found all needed peers from discovery server", { "found-peers": all.length });
@@ -148,12 +148,12 @@ function selfName({ memberId }: JoiningMember): string {
 }
 
 /** Ends the start with what went wrong, unless asking again may help. */
-function fail(error: unknown): never {
+function throwRetryableOrFatal(error: unknown): never {
   if (error instanceof UnavailableError) throw error;
-  return giveUp(error);
+  return throwFatal(error);
 }
 
-function giveUp(error: unknown): never {
+function throwFatal(error: unknown): never {
   throw discoveryFailure(messageOf(error));
 }
 
@@ -167,10 +167,10 @@ class Retries {
   }
 
   async wait(reason: string, error: UnavailableError): Promise<void> {
-    if (this.#count >= RETRIES_MAX) throw discoveryFailure("discovery: too many retries");
-    const pauseMs = FIRST_PAUSE_MS * 2 ** Math.min(this.#count++, DOUBLINGS_MAX);
-    const told = { reason, backoff: `${String(pauseMs / 1000)}s`, error: error.message };
-    this.#member.logger.warn("retry connecting to discovery service", told);
+    if (this.#count >= MAX_RETRIES) throw discoveryFailure("discovery: too many retries");
+    const pauseMs = FIRST_PAUSE_MS * 2 ** Math.min(this.#count++, MAX_DOUBLINGS);
+    const fields = { reason, backoff: `${String(pauseMs / 1000)}s`, error: error.message };
+    this.#member.logger.warn("retry connecting to discovery service", fields);
     await pause(this.#member.clock, pauseMs);
   }
 }

@@ -2,36 +2,36 @@ import { readFileSync } from "node:fs";
 import { Client } from "../client/client.ts";
 import type { CallOptions } from "../client/calls.ts";
 import type { ClientTls } from "../client/client-tls.ts";
-import type { RegistryDiscovery, RegistryTls } from "../config/discovery.ts";
-import { trustSystemAuthorities } from "../host/x509/system-authorities.ts";
+import type { V3DiscoveryConfig, V3DiscoveryTls } from "../config/discovery.ts";
+import { trustSystemCAs } from "../host/x509/system-authorities.ts";
 import type { Registry } from "./join-registry.ts";
 import type { RegisteredMember } from "./discovery-registry.ts";
 
 /** The registry behind --discovery-endpoints. */
 export class RegistryClient implements Registry {
   readonly #client: Client;
-  readonly #options: RegistryDiscovery;
+  readonly #options: V3DiscoveryConfig;
 
-  constructor(options: RegistryDiscovery) {
+  constructor(options: V3DiscoveryConfig) {
     const { endpoints, tls, keepaliveTimeMs: timeMs, keepaliveTimeoutMs: timeoutMs, user } = options;
-    const used = tlsFor(endpoints, tls);
-    if (used && !used.ca) trustSystemAuthorities();
+    const clientTls = tlsFor(endpoints, tls);
+    if (clientTls && !clientTls.ca) trustSystemCAs();
     this.#options = options;
     this.#client = new Client({
       endpoints,
       keepalive: { timeMs, timeoutMs },
-      ...(used && { tls: used }),
+      ...(clientTls && { tls: clientTls }),
       ...(user && { user }),
     });
   }
 
   async value(key: string): Promise<string | undefined> {
-    const { kvs } = await this.#client.kv.range({ key: bytes(key) }, this.#call);
+    const { kvs } = await this.#client.kv.range({ key: bytes(key) }, this.#callOptions);
     return kvs[0] && text(kvs[0].value);
   }
 
   async membersUnder(prefix: string): Promise<{ members: readonly RegisteredMember[]; revision: bigint }> {
-    const { header, kvs } = await this.#client.kv.range(rangeOf(prefix), this.#call);
+    const { header, kvs } = await this.#client.kv.range(prefixRange(prefix), this.#callOptions);
     const members = kvs.map(({ key, value, createRevision }) => ({
       key: text(key).trim(),
       peers: text(value).trim(),
@@ -41,14 +41,17 @@ export class RegistryClient implements Registry {
   }
 
   async write(key: string, value: string): Promise<void> {
-    await this.#client.kv.put({ key: bytes(key), value: bytes(value) }, this.#call);
+    await this.#client.kv.put({ key: bytes(key), value: bytes(value) }, this.#callOptions);
   }
 
-  async changed(prefix: string, fromRevision: bigint): Promise<void> {
+  async waitForChange(prefix: string, fromRevision: bigint): Promise<void> {
     await this.#client.connect();
     const stream = this.#client.watch.watch();
     try {
-      const request = { case: "createRequest" as const, value: { ...rangeOf(prefix), startRevision: fromRevision } };
+      const request = {
+        case: "createRequest" as const,
+        value: { ...prefixRange(prefix), startRevision: fromRevision },
+      };
       await stream.send({ requestUnion: request });
       for await (const { events, canceled } of stream) if (events.length > 0 || canceled) return;
     } finally {
@@ -60,13 +63,13 @@ export class RegistryClient implements Registry {
     this.#client.close();
   }
 
-  get #call(): CallOptions {
+  get #callOptions(): CallOptions {
     return { timeoutMs: this.#options.requestTimeoutMs };
   }
 }
 
 /** As etcd's client decides by the first endpoint: https is always TLS, http never, without a scheme if TLS is set up. */
-function tlsFor([first = ""]: readonly string[], tls: RegistryTls | undefined): ClientTls | undefined {
+function tlsFor([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined): ClientTls | undefined {
   if (first.startsWith("http://") || first.startsWith("unix://")) return undefined;
   if (tls === undefined) return undefined;
   const { certFile, keyFile, trustedCaFile, isVerified } = tls;
@@ -78,7 +81,7 @@ function tlsFor([first = ""]: readonly string[], tls: RegistryTls | undefined): 
   };
 }
 
-function rangeOf(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+function prefixRange(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   const key = bytes(prefix);
   const rangeEnd = key.slice();
   // A prefix of ours ends with a letter, after which there is another byte.

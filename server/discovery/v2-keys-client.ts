@@ -2,24 +2,24 @@ import { request as httpRequest, Agent as HttpAgent } from "node:http";
 import type { AgentOptions, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { request as httpsRequest, Agent as HttpsAgent } from "node:https";
 import { messageOf } from "../base/message-of.ts";
-import { trustSystemAuthorities } from "../host/x509/system-authorities.ts";
+import { trustSystemCAs } from "../host/x509/system-authorities.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
 import {
   NoV2KeysError,
-  parseV2Answer,
-  parseV2Refusal,
+  parseV2Response,
+  parseV2Error,
   UnavailableError,
-  type V2Answer,
+  type V2Response,
   type V2Keys,
 } from "./v2-keys.ts";
 
 /** How long an answer may take, unless it is waited for (etcd's DefaultRequestTimeout). */
-const ANSWER_TIMEOUT_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 /** A connection on which a change is waited for is looked after this often. */
 const KEEPALIVE_MS = 30_000;
-const REDIRECTS_MAX = 10;
+const MAX_REDIRECTS = 10;
 /** Largest answer that is read: a thousand members fit in. */
-const ANSWER_BYTES_MAX = 1 << 20;
+const MAX_RESPONSE_BYTES = 1 << 20;
 
 /** Keys behind the URL of a folder, over HTTP. */
 export class V2KeysClient implements V2Keys {
@@ -39,25 +39,25 @@ export class V2KeysClient implements V2Keys {
     this.#agents = new Agents(proxyUrl);
   }
 
-  async get(path: string): Promise<V2Answer> {
+  async get(path: string): Promise<V2Response> {
     const query = { recursive: "false", sorted: "false", quorum: "false" };
-    const reply = await this.#ask(path, query, { timeoutMs: ANSWER_TIMEOUT_MS });
-    return answerOf(reply) ?? emptyAnswer();
+    const reply = await this.#request(path, query, { timeoutMs: REQUEST_TIMEOUT_MS });
+    return parseReply(reply) ?? throwEmptyResponse();
   }
 
-  async create(path: string, value: string): Promise<V2Answer> {
+  async create(path: string, value: string): Promise<V2Response> {
     const body = new URLSearchParams({ value }).toString();
-    const reply = await this.#ask(path, { prevExist: "false" }, { body, timeoutMs: ANSWER_TIMEOUT_MS });
-    return answerOf(reply) ?? emptyAnswer();
+    const reply = await this.#request(path, { prevExist: "false" }, { body, timeoutMs: REQUEST_TIMEOUT_MS });
+    return parseReply(reply) ?? throwEmptyResponse();
   }
 
-  async changeAfter(index: number, path: string, scope: "key" | "folder"): Promise<V2Answer> {
+  async waitForChange(index: number, path: string, scope: "key" | "folder"): Promise<V2Response> {
     const waitIndex = String(index > 0 ? index + 1 : 0);
     const query = { wait: "true", waitIndex, recursive: String(scope === "folder") };
     for (;;) {
       // The service ends a wait without an answer when nothing has happened for long.
-      const answer = answerOf(await this.#ask(path, query, {}));
-      if (answer !== undefined) return answer;
+      const response = parseReply(await this.#request(path, query, {}));
+      if (response !== undefined) return response;
     }
   }
 
@@ -65,14 +65,14 @@ export class V2KeysClient implements V2Keys {
     this.#agents.destroy();
   }
 
-  async #ask(path: string, query: Readonly<Record<string, string>>, call: Call): Promise<Reply> {
+  async #request(path: string, query: Readonly<Record<string, string>>, call: Call): Promise<Reply> {
     let url = new URL(this.#url);
     url.pathname = path;
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-    for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+    for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
       const reply = await exchange(url, this.#agents, call);
       const isRedirect = Math.floor(reply.status / 100) === 3;
-      if (!isRedirect) return withoutServerError(this.#url, reply);
+      if (!isRedirect) return throwOnServerError(this.#url, reply);
       if (reply.location === undefined) throw new UnavailableError("location header not set");
       url = new URL(reply.location, url);
     }
@@ -100,7 +100,7 @@ async function exchange(url: URL, agents: Agents, { timeoutMs, body }: Call): Pr
       const headers = body === undefined ? {} : { "content-type": "application/x-www-form-urlencoded" };
       const options = { ...(signal && { signal }), method: body === undefined ? "GET" : "PUT", headers };
       const request = agents.request(url, options, (response) => {
-        replyOf(response).then(resolve, reject);
+        readReply(response).then(resolve, reject);
       });
       request.once("socket", (socket) => socket.setKeepAlive(true, KEEPALIVE_MS));
       request.once("error", reject);
@@ -115,13 +115,13 @@ async function exchange(url: URL, agents: Agents, { timeoutMs, body }: Call): Pr
   }
 }
 
-async function replyOf(response: IncomingMessage): Promise<Reply> {
+async function readReply(response: IncomingMessage): Promise<Reply> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > ANSWER_BYTES_MAX) {
-      throw new NoV2KeysError(`the response is larger than ${String(ANSWER_BYTES_MAX)} bytes`);
+    if (length > MAX_RESPONSE_BYTES) {
+      throw new NoV2KeysError(`the response is larger than ${String(MAX_RESPONSE_BYTES)} bytes`);
     }
     chunks.push(chunk);
   }
@@ -134,7 +134,7 @@ async function replyOf(response: IncomingMessage): Promise<Reply> {
   };
 }
 
-function withoutServerError(service: URL, reply: Reply): Reply {
+function throwOnServerError(service: URL, reply: Reply): Reply {
   const { status } = reply;
   if (status === 500 || status === 503) {
     throw new UnavailableError(`client: etcd member ${service.origin} has no leader`);
@@ -146,21 +146,21 @@ function withoutServerError(service: URL, reply: Reply): Reply {
 }
 
 /** Undefined: it says yes, and nothing. */
-function answerOf({ status, body, index }: Reply): V2Answer | undefined {
-  if (status !== 200 && status !== 201) throw parseV2Refusal(body) ?? noKeys();
+function parseReply({ status, body, index }: Reply): V2Response | undefined {
+  if (status !== 200 && status !== 201) throw parseV2Error(body) ?? invalidResponseError();
   if (body === "") return undefined;
-  const answer = parseV2Answer(body, index);
-  if (answer === undefined) throw noKeys();
-  return answer;
+  const response = parseV2Response(body, index);
+  if (response === undefined) throw invalidResponseError();
+  return response;
 }
 
-function noKeys(): NoV2KeysError {
+function invalidResponseError(): NoV2KeysError {
   return new NoV2KeysError(
     "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint",
   );
 }
 
-function emptyAnswer(): never {
+function throwEmptyResponse(): never {
   throw new Error("client: response body is empty");
 }
 
@@ -182,9 +182,9 @@ function parseProxy(text: string): URL {
 }
 
 function withoutPassword(proxy: URL): string {
-  const shown = new URL(proxy);
-  if (shown.password !== "") shown.password = "xxxxx";
-  return shown.href;
+  const redacted = new URL(proxy);
+  if (redacted.password !== "") redacted.password = "xxxxx";
+  return redacted.href;
 }
 
 /** Connections that know of no proxy but the one that is given, and trust whom the machine trusts. */
@@ -200,7 +200,7 @@ class Agents {
 
   request(url: URL, options: RequestOptions, onResponse: (response: IncomingMessage) => void): ClientRequest {
     if (url.protocol !== "https:") return httpRequest(url, { ...options, agent: this.#http }, onResponse);
-    trustSystemAuthorities();
+    trustSystemCAs();
     this.#https ??= new HttpsAgent(this.#options);
     return httpsRequest(url, { ...options, agent: this.#https }, onResponse);
   }

@@ -3,15 +3,15 @@ import { isMapping } from "../base/is-mapping.ts";
 /** The keys of an etcd of release 3.5 or before, as far as discovery needs them (etcd's v2 API). */
 export interface V2Keys {
   /** A key, or a folder with what is in it. Rejects with Unavailable where asking again may help. */
-  get(path: string): Promise<V2Answer>;
+  get(path: string): Promise<V2Response>;
   /** Writes a key that must not be there yet. */
-  create(path: string, value: string): Promise<V2Answer>;
+  create(path: string, value: string): Promise<V2Response>;
   /** The first change after an index, of a key or of what is in a folder. Rejects with Unavailable as `get` does. */
-  changeAfter(index: number, path: string, scope: "key" | "folder"): Promise<V2Answer>;
+  waitForChange(index: number, path: string, scope: "key" | "folder"): Promise<V2Response>;
 }
 
 /** What was found, or what has changed. */
-export interface V2Answer {
+export interface V2Response {
   readonly node: V2Node;
   /** The service's index when it answered: what comes later is a change after it. */
   readonly index: number;
@@ -52,17 +52,17 @@ export class UnavailableError extends Error {
 export const V2_NODE_EXISTS = 105;
 
 /** Reads the body of an answer that says yes; undefined if it is none of the v2 API. */
-export function parseV2Answer(body: string, index: string | undefined): V2Answer | undefined {
-  const answer = parseObject(body);
-  const node = answer && readNode(answer["node"]);
+export function parseV2Response(body: string, index: string | undefined): V2Response | undefined {
+  const response = parseObject(body);
+  const node = response && readNode(response["node"]);
   return node && { node, index: Number(index ?? 0) };
 }
 
 /** Reads the body of an answer that says no, in the form in which etcd shows it; undefined if it is none of the v2 API. */
-export function parseV2Refusal(body: string): V2KeysError | undefined {
-  const answer = parseObject(body);
-  if (answer === undefined) return undefined;
-  const { errorCode = 0, message = "", cause = "", index = 0 } = answer;
+export function parseV2Error(body: string): V2KeysError | undefined {
+  const response = parseObject(body);
+  if (response === undefined) return undefined;
+  const { errorCode = 0, message = "", cause = "", index = 0 } = response;
   return new V2KeysError(
     Number(errorCode),
     `${String(errorCode)}: ${String(message)} (${String(cause)}) [${String(index)}]`,
@@ -74,13 +74,13 @@ function readNode(value: unknown): V2Node | undefined {
   // The root of all keys has none.
   const { key = "", value: text, createdIndex, modifiedIndex, nodes } = value;
   if (typeof key !== "string") return undefined;
-  const inside = Array.isArray(nodes) ? nodes.map(readNode).filter((node) => node !== undefined) : [];
+  const children = Array.isArray(nodes) ? nodes.map(readNode).filter((node) => node !== undefined) : [];
   return {
     key,
     value: typeof text === "string" ? text : "",
     createdIndex: Number(createdIndex ?? 0),
     modifiedIndex: Number(modifiedIndex ?? 0),
-    nodes: inside,
+    nodes: children,
   };
 }
 

@@ -23,9 +23,9 @@ export type HttpHandler = (request: IncomingMessage, response: ServerResponse) =
 export function accessControl(options: AccessControlOptions, next: HttpHandler): HttpHandler {
   return async (request, response) => {
     request.url = request.url?.replace(/^\/v3beta\//, "/v3/");
-    const refusal = refusalOf(options, request);
+    const refusal = checkAccess(options, request);
     if (refusal) {
-      response.writeHead(refusal.status, TEXT);
+      response.writeHead(refusal.status, TEXT_HEADERS);
       response.end(refusal.text);
       return;
     }
@@ -48,9 +48,9 @@ export function mayUpgrade({ hostWhitelist }: AccessControlOptions, request: Inc
   return isSecure(request.socket) || isAllowed(hostWhitelist, hostOf(request));
 }
 
-const TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
+const TEXT_HEADERS = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
 
-function refusalOf(options: AccessControlOptions, request: IncomingMessage) {
+function checkAccess(options: AccessControlOptions, request: IncomingMessage) {
   const { socket } = request;
   if (isSecure(socket)) {
     const isGateway = request.url?.startsWith("/v3/") === true;
@@ -61,7 +61,7 @@ function refusalOf(options: AccessControlOptions, request: IncomingMessage) {
   const host = hostOf(request);
   if (isAllowed(options.hostWhitelist, host)) return undefined;
   options.onRefusedHost(host);
-  return { status: 421, text: wrongHost(host) };
+  return { status: 421, text: hostNotAllowedMessage(host) };
 }
 
 function isAllowed(list: readonly string[], name: string): boolean {
@@ -79,7 +79,7 @@ function hostOf({ headers }: IncomingMessage): string {
   return /^\[(.*)\](?::\d+)?$/.exec(host)?.[1] ?? host.replace(/:\d*$/, "");
 }
 
-function wrongHost(host: string): string {
+function hostNotAllowedMessage(host: string): string {
   return (
     `The Host header ${JSON.stringify(host)} is not allowed. The server rejects unknown host names to prevent DNS ` +
     `rebinding (CVE-2018-5702). Use TLS, or allow the name with --host-whitelist ${JSON.stringify(host)}\n`

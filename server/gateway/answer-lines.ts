@@ -1,6 +1,6 @@
 import type { BoundMethod } from "../rpc/service.ts";
-import { answerJson } from "./json-codec.ts";
-import type { JsonAsker } from "./json-thread.ts";
+import { responseToJson } from "./json-codec.ts";
+import type { JsonJobContext } from "./json-thread.ts";
 
 /** Whoever takes the lines. */
 interface LineSink {
@@ -9,29 +9,29 @@ interface LineSink {
 }
 
 /** The answers of a stream as lines of JSON, in their order, though large ones are translated elsewhere meanwhile. */
-export class AnswerLines {
+export class ResponseLines {
   readonly #method: BoundMethod;
   readonly #sink: LineSink;
-  readonly #asker: JsonAsker | undefined;
+  readonly #context: JsonJobContext | undefined;
   /** Resolves when the last answer that had to wait is on its way; undefined: none waits. */
-  #last: Promise<void> | undefined;
+  #lastSend: Promise<void> | undefined;
 
-  constructor(method: BoundMethod, sink: LineSink, asker?: JsonAsker) {
-    this.#asker = asker;
+  constructor(method: BoundMethod, sink: LineSink, context?: JsonJobContext) {
+    this.#context = context;
     this.#method = method;
     this.#sink = sink;
   }
 
   /** False: wait for `drained` before the next one. */
   send(message: unknown): boolean {
-    const json = answerJson(this.#method, message, this.#asker);
-    if (typeof json === "string" && !this.#last) return this.#sink.send(lineOf(json));
-    const last = this.#sendAfter(this.#last, json);
-    this.#last = last;
+    const json = responseToJson(this.#method, message, this.#context);
+    if (typeof json === "string" && !this.#lastSend) return this.#sink.send(resultLine(json));
+    const lastSend = this.#sendAfter(this.#lastSend, json);
+    this.#lastSend = lastSend;
     // Whoever waits for the end hears of a failure.
-    last.then(
+    lastSend.then(
       () => {
-        if (this.#last === last) this.#last = undefined;
+        if (this.#lastSend === lastSend) this.#lastSend = undefined;
       },
       () => undefined,
     );
@@ -39,16 +39,16 @@ export class AnswerLines {
   }
 
   async drained(): Promise<void> {
-    await this.#last;
+    await this.#lastSend;
     await this.#sink.drained();
   }
 
   async #sendAfter(before: Promise<void> | undefined, json: string | Promise<string>): Promise<void> {
     const [text] = await Promise.all([json, before]);
-    this.#sink.send(lineOf(text));
+    this.#sink.send(resultLine(text));
   }
 }
 
-function lineOf(json: string): string {
+function resultLine(json: string): string {
   return `{"result":${json}}\n`;
 }

@@ -3,9 +3,9 @@ import type { Socket } from "node:net";
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { STREAM_BYTES } from "../memory/limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
-import { remoteOf } from "../ports/guard-socket.ts";
+import { formatRemoteAddress } from "../ports/guard-socket.ts";
 import type { CallContext } from "../rpc/service.ts";
-import { timeoutMsOf } from "../rpc/timeout-header.ts";
+import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
 /** Headers that clients set for HTTP's sake; a method sees them under this prefix (grpc-gateway's metadata). */
 const FORWARDED_PREFIX = "grpcgateway-";
@@ -28,17 +28,17 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   readonly #onCancelled: (() => void)[] = [];
   readonly #onFinished: (() => void)[] = [];
   #isCancelled = false;
-  #isOver = false;
-  readonly #hangUp: () => void;
+  #isFinished = false;
+  readonly #disconnect: () => void;
 
-  constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount, hangUp: () => void) {
+  constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount, disconnect: () => void) {
     this.memory = memory;
     memory.keep(STREAM_BYTES);
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
-    this.remote = remoteOf(socket);
+    this.remote = formatRemoteAddress(socket);
     this.connection = socket;
-    this.#hangUp = hangUp;
+    this.#disconnect = disconnect;
   }
 
   get consumer(): ResponseConsumer {
@@ -46,24 +46,24 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   }
 
   onFinished(run: () => void): void {
-    if (this.#isOver) run();
+    if (this.#isFinished) run();
     else this.#onFinished.push(run);
   }
 
   abort(): void {
-    this.#hangUp();
+    this.#disconnect();
   }
 
   /** The client has taken its answer, or has gone. */
   end(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.memory.close();
     for (const run of this.#onFinished.splice(0)) run();
   }
 
   /** How long the client waits; undefined: as long as it takes. */
   get timeoutMs(): number | undefined {
-    return timeoutMsOf(this.#header("grpc-timeout"));
+    return parseTimeoutMs(this.#header("grpc-timeout"));
   }
 
   metadata(key: string): string | undefined {

@@ -2,18 +2,21 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { CallAccount } from "../memory/call-account.ts";
-import { headBytes } from "../rpc/head-bytes.ts";
+import { estimateHeaderBytes } from "../rpc/head-bytes.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { GatewayCall } from "./gateway-call.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { callStream, callUnary, errorLine, type JsonCallOptions, type JsonExchange } from "./json-exchange.ts";
-import { jsonTexts } from "./json-texts.ts";
+import { splitJsonStream } from "./json-texts.ts";
 import { httpStatusOf, statusJson } from "./status-json.ts";
-import { acceptWebSocket, headersOfWebSocket, type WebSocketConnection } from "./websocket.ts";
+import { acceptWebSocket, webSocketCallHeaders, type WebSocketConnection } from "./websocket.ts";
 
 /** What grpc-gateway says of every call that was carried to a method. */
-const ANSWERED = { "Content-Type": "application/json", "Grpc-Metadata-Content-Type": "application/grpc" } as const;
+const RESPONSE_HEADERS = {
+  "Content-Type": "application/json",
+  "Grpc-Metadata-Content-Type": "application/grpc",
+} as const;
 const NOT_FOUND = { code: Code.NOT_FOUND, message: "Not Found" } as const;
 const WRONG_METHOD = { code: Code.UNIMPLEMENTED, message: "Method Not Allowed" } as const;
 /** The most that frames a piece of a body: the head of a chunk. */
@@ -37,30 +40,30 @@ export class Gateway {
   }
 
   /** Answers a request; rejects with a bug. */
-  async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const method = this.#methods.get(pathOf(request));
     if (!method) return sendStatus(response, NOT_FOUND);
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
-    const memory = this.#accountOf(request);
+    const memory = this.#openAccount(request);
     const call = new GatewayCall(request.headers, request.socket, memory, () => void response.destroy());
-    const leaveBody = (): void => this.#discardRest(request);
+    const discardBody = (): void => this.#discardRest(request);
     response.once("close", () => {
       if (!response.writableFinished) call.cancel();
       call.end();
-      leaveBody();
+      discardBody();
     });
     request.setEncoding("utf8");
     const exchange: JsonExchange = {
       call,
-      requests: this.#requests(textOf(request, leaveBody), request.socket, call),
+      requests: this.#requests(readBody(request, discardBody), request.socket, call),
       send: (line) => {
-        if (!response.headersSent) response.writeHead(200, ANSWERED);
+        if (!response.headersSent) response.writeHead(200, RESPONSE_HEADERS);
         return response.write(line);
       },
       drained: () => drained(response),
     };
-    if (method.kind === "unary") await this.#unary(method, exchange, response);
-    else await this.#stream(method, exchange, response);
+    if (method.kind === "unary") await this.#serveUnary(method, exchange, response);
+    else await this.#serveStream(method, exchange, response);
   }
 
   /** Takes over a connection that asks for a WebSocket: texts in are requests, texts out are what HTTP would answer line by line. */
@@ -77,17 +80,17 @@ export class Gateway {
       socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", () => socket.destroy());
       return;
     }
-    const memory = this.#accountOf(request);
-    const call = new GatewayCall(headersOfWebSocket(request), request.socket, memory, () => void socket.destroy());
+    const memory = this.#openAccount(request);
+    const call = new GatewayCall(webSocketCallHeaders(request), request.socket, memory, () => void socket.destroy());
     this.#options.guard.run({ name: `WebSocket ${method.path}`, fail: () => connection.close() }, () =>
-      this.#converse(method, connection, request.socket, call),
+      this.#serveWebSocket(method, connection, request.socket, call),
     );
   }
 
   /** The head counts here as well as for the connection: a handler holds it after its client has gone. */
-  #accountOf(request: IncomingMessage): CallAccount {
+  #openAccount(request: IncomingMessage): CallAccount {
     const memory = this.#options.accounts.openCall(request.socket);
-    memory.keep(headBytes(request));
+    memory.keep(estimateHeaderBytes(request));
     return memory;
   }
 
@@ -100,7 +103,7 @@ export class Gateway {
         yield piece;
       }
     }
-    return jsonTexts(pieces(), maxReceiveBytes, call.memory);
+    return splitJsonStream(pieces(), maxReceiveBytes, call.memory);
   }
 
   /**
@@ -118,14 +121,14 @@ export class Gateway {
     request.resume();
   }
 
-  async #unary(
+  async #serveUnary(
     method: Extract<BoundMethod, { readonly kind: "unary" }>,
     exchange: JsonExchange,
     response: ServerResponse,
   ): Promise<void> {
     try {
       const text = await callUnary(method, exchange, this.#options);
-      response.writeHead(200, { ...ANSWERED, "Content-Length": Buffer.byteLength(text) });
+      response.writeHead(200, { ...RESPONSE_HEADERS, "Content-Length": Buffer.byteLength(text) });
       response.end(text);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
@@ -133,7 +136,7 @@ export class Gateway {
     }
   }
 
-  async #stream(
+  async #serveStream(
     method: Exclude<BoundMethod, { readonly kind: "unary" }>,
     exchange: JsonExchange,
     response: ServerResponse,
@@ -150,7 +153,7 @@ export class Gateway {
     }
   }
 
-  async #converse(
+  async #serveWebSocket(
     method: BoundMethod,
     connection: WebSocketConnection,
     socket: Socket,
@@ -179,13 +182,13 @@ export class Gateway {
 }
 
 /** The body, which the client may cut short: then nobody is left who waits for an answer. */
-async function* textOf(request: IncomingMessage, onLeft: () => void): AsyncGenerator<string> {
+async function* readBody(request: IncomingMessage, onDone: () => void): AsyncGenerator<string> {
   try {
     yield* request.iterator({ destroyOnReturn: false }) as AsyncIterable<string>;
   } catch (error) {
     throw new RpcError(Code.CANCELED, "context canceled", { cause: error });
   } finally {
-    onLeft();
+    onDone();
   }
 }
 

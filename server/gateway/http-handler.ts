@@ -29,31 +29,31 @@ type Sources = Omit<ProbeSources, "metrics"> & Partial<HttpSources>;
 
 /** `/health`, `/livez`, `/readyz`, `/metrics`, `/version` and `/debug/vars`, with etcd's bodies and codes. */
 export function httpHandler(sources: Sources): HttpHandler {
-  return (request, response) => answer(sources, request, response);
+  return (request, response) => route(sources, request, response);
 }
 
-async function answer(sources: Sources, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function route(sources: Sources, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { url = "/" } = request;
   if (url.length > MAX_URL_LENGTH) return send(response, 414, "text/plain; charset=utf-8", "Request URI Too Long\n");
   const [path = ""] = url.split("?", 1);
   const query = new URLSearchParams(url.slice(path.length));
-  const [, head = "", tail] = path.split("/");
-  if (tail === "") return notFound(response);
-  switch (head) {
+  const [, endpoint = "", subpath] = path.split("/");
+  if (subpath === "") return notFound(response);
+  switch (endpoint) {
     case "version":
       if (!sources.version) return notFound(response);
-      if (isGet(request, response)) send(response, 200, "application/json", JSON.stringify(sources.version()));
+      if (requireGet(request, response)) send(response, 200, "application/json", JSON.stringify(sources.version()));
       return;
     case "health":
-      if (isGet(request, response)) await answerHealth(sources, query, response);
+      if (requireGet(request, response)) await serveHealth(sources, query, response);
       return;
     case "livez":
     case "readyz":
-      if (isGet(request, response)) await answerProbe(sources, head, tail, query, response);
+      if (requireGet(request, response)) await serveProbe(sources, endpoint, subpath, query, response);
       return;
     case "metrics": {
       if (!sources.metrics) return notFound(response);
-      if (!isGet(request, response)) return;
+      if (!requireGet(request, response)) return;
       const { contentType, text } = await sources.metrics();
       // All who have asked meanwhile get it at once.
       await requestWork.next();
@@ -61,8 +61,8 @@ async function answer(sources: Sources, request: IncomingMessage, response: Serv
       return;
     }
     case "debug": {
-      if (tail !== "vars" || !sources.debugVariables) return notFound(response);
-      if (!isGet(request, response)) return;
+      if (subpath !== "vars" || !sources.debugVariables) return notFound(response);
+      if (!requireGet(request, response)) return;
       send(response, 200, "application/json; charset=utf-8", `${variablesText(sources.debugVariables())}\n`);
       return;
     }
@@ -81,7 +81,7 @@ function variablesText(variables: Readonly<Record<string, unknown>>): string {
   return `{\n${lines.join(",\n")}\n}`;
 }
 
-async function answerHealth(sources: Sources, query: URLSearchParams, response: ServerResponse): Promise<void> {
+async function serveHealth(sources: Sources, query: URLSearchParams, response: ServerResponse): Promise<void> {
   const { isHealthy, reason } = await sources.health({
     isSerializable: query.get("serializable") === "true",
     excludedAlarms: new Set(query.getAll("exclude")),
@@ -90,23 +90,26 @@ async function answerHealth(sources: Sources, query: URLSearchParams, response: 
   send(response, isHealthy ? 200 : 503, "application/json", body);
 }
 
-async function answerProbe(
+async function serveProbe(
   sources: Sources,
   probe: "livez" | "readyz",
-  only: string | undefined,
+  requestedCheck: string | undefined,
   query: URLSearchParams,
   response: ServerResponse,
 ): Promise<void> {
   const all: readonly CheckName[] = CHECK_NAMES[probe];
   const excluded = new Set(query.getAll("exclude"));
-  const named = only === undefined ? all.filter((name) => !excluded.has(name)) : all.filter((name) => name === only);
-  if (named.length === 0 && only !== undefined) {
+  const selected =
+    requestedCheck === undefined
+      ? all.filter((name) => !excluded.has(name))
+      : all.filter((name) => name === requestedCheck);
+  if (selected.length === 0 && requestedCheck !== undefined) {
     send(response, 404, "text/plain; charset=utf-8", "404 page not found\n");
     return;
   }
   const lines: string[] = [];
   let isHealthy = true;
-  for (const name of named) {
+  for (const name of selected) {
     const result = await sources.check(name, probe);
     isHealthy &&= result.isHealthy;
     lines.push(result.isHealthy ? `[+]${name} ok\n` : `[-]${name} failed: ${result.reason}\n`);
@@ -116,7 +119,7 @@ async function answerProbe(
   send(response, isHealthy ? 200 : 503, "text/plain; charset=utf-8", body);
 }
 
-function isGet(request: IncomingMessage, response: ServerResponse): boolean {
+function requireGet(request: IncomingMessage, response: ServerResponse): boolean {
   if (request.method === "GET" || request.method === "HEAD") return true;
   response.setHeader("Allow", "GET");
   send(response, 405, "text/plain; charset=utf-8", "Method Not Allowed\n");

@@ -6,15 +6,15 @@ import type { CallAccount } from "../memory/call-account.ts";
 import { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { statusOf } from "../rpc/fault-status.ts";
-import { BUG, Code, RpcError, type Status } from "../rpc/status.ts";
+import { INTERNAL_ERROR_STATUS, Code, RpcError, type Status } from "../rpc/status.ts";
 import type { GatewayCall } from "./gateway-call.ts";
-import { nextTurn } from "../ports/pause.ts";
-import { AnswerLines } from "./answer-lines.ts";
-import { decodeRequest, encodedJson } from "./json-codec.ts";
+import { nextIteration } from "../ports/pause.ts";
+import { ResponseLines } from "./answer-lines.ts";
+import { decodeRequest, encodedResponseToJson } from "./json-codec.ts";
 import { statusJson } from "./status-json.ts";
 
 /** Characters of requests that a stream may bring into one turn of the event loop: a packet may hold thousands of small ones. */
-const MAX_A_TURN = 16 * 1024;
+const MAX_LENGTH_PER_ITERATION = 16 * 1024;
 /** What a request costs beside its length, in characters. */
 const REQUEST_COST = 256;
 
@@ -50,20 +50,20 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
   return withStatus(method, exchange.call, record, options, async () => {
     const { call } = exchange;
     const { memory } = call;
-    const text = await firstOf(exchange.requests);
+    const text = await firstText(exchange.requests);
     const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.keep(bytes));
     [record.request, record.requestBytes] = [request, text.length];
-    await memory.roomToHandle(method);
-    const response = await memory.handling(() => method.handle(request, call));
+    await memory.reserveForHandler(method);
+    const response = await memory.runHandler(() => method.handle(request, call));
     // No pause if there is room: this answer has to be counted before the next one asks.
-    const room = memory.roomToEncode(method);
-    if (room) await room;
+    const encodingBudget = memory.reserveForEncoding(method);
+    if (encodingBudget) await encodingBudget;
     requireOpen(memory);
     const bytes = method.encode(response);
     [record.response, record.responseBytes] = [response, bytes.length];
     memory.onEncoded(method, bytes.length);
     memory.reserve(bytes.length * call.copies);
-    return encodedJson(method, bytes, call);
+    return encodedResponseToJson(method, bytes, call);
   });
 }
 
@@ -71,9 +71,9 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
   return withStatus(method, exchange.call, undefined, options, async () => {
     const { call } = exchange;
-    const lines = new AnswerLines(method, exchange, call);
+    const lines = new ResponseLines(method, exchange, call);
     const stream: StreamCall<unknown, unknown> = {
-      requests: decoded(method, exchange, options),
+      requests: decodeRequests(method, exchange, options),
       consumer: call,
       send: (message) => lines.send(message),
       drained: () => lines.drained(),
@@ -86,7 +86,7 @@ export function callStream(method: StreamMethod, exchange: JsonExchange, options
         return call.isCancelled;
       },
     };
-    await call.memory.handling(() => method.handle(stream));
+    await call.memory.runHandler(() => method.handle(stream));
     await lines.drained();
   });
 }
@@ -101,13 +101,13 @@ function requireOpen(memory: CallAccount): void {
 }
 
 /** A client that says nothing means the empty request. */
-async function firstOf(texts: AsyncIterable<string>): Promise<string> {
+async function firstText(texts: AsyncIterable<string>): Promise<string> {
   for await (const text of texts) return text;
   return "";
 }
 
 /** A bidirectional stream is told of no request that cannot be read, nor of anything behind it: so does grpc-gateway. */
-async function* decoded(
+async function* decodeRequests(
   method: StreamMethod,
   { requests: texts, call }: JsonExchange,
   { maxReceiveBytes, clock }: JsonCallOptions,
@@ -119,17 +119,17 @@ async function* decoded(
     largestBytes = Math.max(bytes, largestBytes);
   };
   if (method.kind === "server_streaming") {
-    yield await decodeRequest(method, await firstOf(texts), maxReceiveBytes, call, count);
+    yield await decodeRequest(method, await firstText(texts), maxReceiveBytes, call, count);
     return;
   }
-  let left = MAX_A_TURN;
+  let remainingLength = MAX_LENGTH_PER_ITERATION;
   try {
     for await (const text of texts) {
       yield await decodeRequest(method, text, maxReceiveBytes, call, count);
-      left -= text.length + REQUEST_COST;
-      if (left > 0) continue;
-      await nextTurn(clock);
-      left = MAX_A_TURN;
+      remainingLength -= text.length + REQUEST_COST;
+      if (remainingLength > 0) continue;
+      await nextIteration(clock);
+      remainingLength = MAX_LENGTH_PER_ITERATION;
     }
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
@@ -162,7 +162,7 @@ async function withStatus<T>(
   } catch (error) {
     const status = statusOf(error);
     if (!status) guard.onBug(error);
-    const { code, message } = status ?? BUG;
+    const { code, message } = status ?? INTERNAL_ERROR_STATUS;
     end(code);
     throw new RpcError(code, message, { cause: error });
   } finally {

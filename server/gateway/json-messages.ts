@@ -5,7 +5,7 @@ import { checkMessage, checkStructure } from "./strict-json.ts";
 const MAX_DEPTH = 1000;
 
 /** A message that a JSON text says, in its bytes; no text is an empty one. Unknown fields are passed over, as etcd does. */
-export function bytesOfJson(type: DescMessage, text: string): Uint8Array {
+export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array {
   if (text === "") return toBinary(type, create(type));
   const json = parseExactly(text);
   checkMessage(type, json);
@@ -13,7 +13,7 @@ export function bytesOfJson(type: DescMessage, text: string): Uint8Array {
 }
 
 /** A message as JSON under the names of the .proto files, without what has its default. */
-export function jsonOfBytes(type: DescMessage, bytes: Uint8Array): string {
+export function protobufToJson(type: DescMessage, bytes: Uint8Array): string {
   return JSON.stringify(
     toJson(type, fromBinary(type, bytes, { recursionLimit: MAX_DEPTH }), { useProtoFieldName: true }),
   );

@@ -5,7 +5,7 @@ import { messageOf } from "../base/message-of.ts";
 import { file_rpc } from "../proto/gen/rpc_pb.js";
 import { file_v3election } from "../proto/gen/v3election_pb.js";
 import { file_v3lock } from "../proto/gen/v3lock_pb.js";
-import { bytesOfJson, jsonOfBytes } from "./json-messages.ts";
+import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import type { JsonJob, JsonResult } from "./json-thread.ts";
 
 const port = must(parentPort ?? undefined, "this file is run as a worker");
@@ -19,7 +19,7 @@ port.on("message", (job: JsonJob) => {
 function run({ typeName, content }: JsonJob): JsonResult {
   const type = must(types.getMessage(typeName), `there is a message ${typeName}`);
   try {
-    return { content: typeof content === "string" ? bytesOfJson(type, content) : jsonOfBytes(type, content) };
+    return { content: typeof content === "string" ? jsonToProtobuf(type, content) : protobufToJson(type, content) };
   } catch (error) {
     return { failure: messageOf(error) };
   }

@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import { isLent } from "../base/lent-buffer.ts";
+import { isBorrowedBuffer } from "../base/lent-buffer.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Heap } from "../base/heap.ts";
@@ -20,20 +20,20 @@ export interface JsonJob {
 export type JsonResult = { readonly content: string | Uint8Array } | { readonly failure: string };
 
 /** Whom a job is for. */
-export interface JsonAsker {
+export interface JsonJobContext {
   readonly isCancelled: boolean;
 }
 
-interface Waiting {
-  readonly asker: JsonAsker | undefined;
+interface QueuedJob {
+  readonly context: JsonJobContext | undefined;
   readonly job: JsonJob;
-  readonly answer: PromiseWithResolvers<JsonResult>;
+  readonly completion: PromiseWithResolvers<JsonResult>;
   /** Whose is the earliest is next. */
   readonly dueMs: number;
 }
 
 /** How long a job may have to wait for others, for each byte or character: about fifty times as long as it takes itself. */
-const PATIENCE_MS = 1 / 1000;
+const DELAY_PER_BYTE_MS = 1 / 1000;
 
 /** Each time so many bytes have been queued, the jobs of clients that have gone are thrown out. */
 const SWEEP_BYTES = 16 * 1024 * 1024;
@@ -45,60 +45,61 @@ const SWEEP_BYTES = 16 * 1024 * 1024;
  */
 export class JsonThread {
   #worker: Worker | undefined;
-  readonly #waiting = new Heap<Waiting>((a, b) => a.dueMs < b.dueMs);
-  #current: Waiting | undefined;
+  readonly #waiting = new Heap<QueuedJob>((a, b) => a.dueMs < b.dueMs);
+  #current: QueuedJob | undefined;
   #unsweptBytes = 0;
 
   /** Fault: canceled, possibly, if the asker leaves while the job waits. */
-  translate(job: JsonJob, asker?: JsonAsker): Promise<JsonResult> {
-    const answer = Promise.withResolvers<JsonResult>();
-    this.#waiting.push({ job, asker, answer, dueMs: performance.now() + job.content.length * PATIENCE_MS });
+  convert(job: JsonJob, context?: JsonJobContext): Promise<JsonResult> {
+    const completion = Promise.withResolvers<JsonResult>();
+    this.#waiting.push({ job, context, completion, dueMs: performance.now() + job.content.length * DELAY_PER_BYTE_MS });
     this.#unsweptBytes += job.content.length;
     if (this.#unsweptBytes >= SWEEP_BYTES) this.#sweep();
-    this.#next();
-    return answer.promise;
+    this.#runNext();
+    return completion.promise;
   }
 
   #sweep(): void {
     this.#unsweptBytes = 0;
-    const wanted: Waiting[] = [];
+    const remaining: QueuedJob[] = [];
     for (let next = this.#waiting.pop(); next; next = this.#waiting.pop()) {
-      if (next.asker?.isCancelled === true) next.answer.reject(new DomainError("canceled"));
-      else wanted.push(next);
+      if (next.context?.isCancelled === true) next.completion.reject(new DomainError("canceled"));
+      else remaining.push(next);
     }
-    for (const waiting of wanted) this.#waiting.push(waiting);
+    for (const waiting of remaining) this.#waiting.push(waiting);
   }
 
-  #next(): void {
+  #runNext(): void {
     if (this.#current) return;
     this.#current = this.#waiting.pop();
     if (!this.#current) return;
     this.#worker ??= this.#start();
     const { content } = this.#current.job;
     // To copy some hundred megabytes would hold up everybody else.
-    const isOwn = typeof content !== "string" && (content.byteLength === content.buffer.byteLength || isLent(content));
-    this.#worker.postMessage(this.#current.job, isOwn ? [content.buffer as ArrayBuffer] : []);
+    const canTransfer =
+      typeof content !== "string" && (content.byteLength === content.buffer.byteLength || isBorrowedBuffer(content));
+    this.#worker.postMessage(this.#current.job, canTransfer ? [content.buffer as ArrayBuffer] : []);
   }
 
   #start(): Worker {
     const worker = new Worker(WORKER_FILE);
     worker.unref();
     worker.on("message", (result: JsonResult) => {
-      this.#end().resolve(result);
+      this.#finishCurrent().resolve(result);
     });
     // It has run out of memory: whoever asked for that hears of it, and the next one gets another thread.
     worker.on("error", (error) => {
       this.#worker = undefined;
-      this.#end().reject(error);
+      this.#finishCurrent().reject(error);
     });
     return worker;
   }
 
   /** The job at hand is done, and the next one begins. */
-  #end(): PromiseWithResolvers<JsonResult> {
-    const { answer } = must(this.#current, "a result belongs to a pending request");
+  #finishCurrent(): PromiseWithResolvers<JsonResult> {
+    const { completion } = must(this.#current, "a result belongs to a pending request");
     this.#current = undefined;
-    this.#next();
-    return answer;
+    this.#runNext();
+    return completion;
   }
 }

@@ -7,20 +7,20 @@ const QUOTE_OR_ESCAPE = /["\\]/g;
  * Opening brackets and commas in one value. The parser makes an object for each before the parts of the message can be counted
  * (`proto/message-walk`): three million take 600 MiB. 50,000 operations of a transaction have half as many.
  */
-const MAX_MARKS = 500_000;
+const MAX_DELIMITERS = 500_000;
 
 /**
  * Splits a text that arrives in pieces into the JSON values that stand in it one after the other, with or without
  * anything between them. Whether each is sound is for its parser to say. Each character is looked at once, however small the
  * pieces are.
  */
-export class JsonValues {
+export class JsonSplitter {
   readonly #maxLength: number;
   /** Of the value that has begun. */
   #parts: string[] = [];
   #length = 0;
   #depth = 0;
-  #marks = 0;
+  #delimiterCount = 0;
   #isInString = false;
   #isEscaped = false;
 
@@ -35,7 +35,7 @@ export class JsonValues {
   }
 
   /** In how many strings it is held. */
-  get parts(): number {
+  get partCount(): number {
     return this.#parts.length;
   }
 
@@ -43,7 +43,7 @@ export class JsonValues {
   *push(piece: string): Generator<string> {
     let start = 0;
     for (let position = 0; position < piece.length; position++) {
-      if (this.#isInString && !this.#isEscaped) position = skipPlain(piece, position);
+      if (this.#isInString && !this.#isEscaped) position = findQuoteOrEscape(piece, position);
       const character = piece.charAt(position);
       if (this.#length === 0 && start === position && SPACES.has(character)) {
         start++;
@@ -51,16 +51,16 @@ export class JsonValues {
       }
       const end = this.#endAt(character, position);
       if (end === undefined) continue;
-      this.#keep(piece.slice(start, end));
+      this.#append(piece.slice(start, end));
       yield this.rest();
       this.#parts = [];
       this.#length = 0;
       this.#depth = 0;
-      this.#marks = 0;
+      this.#delimiterCount = 0;
       start = end;
       position = end - 1;
     }
-    this.#keep(piece.slice(start));
+    this.#append(piece.slice(start));
     if (this.#length > this.#maxLength) {
       const message = `grpc: received message larger than max (${String(this.#length)} vs. ${String(this.#maxLength)})`;
       throw new RpcError(Code.RESOURCE_EXHAUSTED, message);
@@ -82,19 +82,19 @@ export class JsonValues {
         if (this.#depth === 0) return position + 1;
       }
     } else if (character === '"') this.#isInString = true;
-    else if (character === "{" || character === "[" || character === ",") this.#mark(character);
+    else if (character === "{" || character === "[" || character === ",") this.#countDelimiter(character);
     else if (character === "}" || character === "]") {
       if (--this.#depth <= 0) return position + 1;
     } else if (this.#depth === 0 && SPACES.has(character)) return position;
     return undefined;
   }
 
-  #mark(character: string): void {
+  #countDelimiter(character: string): void {
     if (character !== ",") this.#depth++;
-    if (++this.#marks > MAX_MARKS) throw new DomainError("request-too-large");
+    if (++this.#delimiterCount > MAX_DELIMITERS) throw new DomainError("request-too-large");
   }
 
-  #keep(text: string): void {
+  #append(text: string): void {
     if (text === "") return;
     this.#parts.push(text);
     this.#length += text.length;
@@ -102,7 +102,7 @@ export class JsonValues {
 }
 
 /** Where the next character stands that matters within a string, or else the last one. Values are megabytes of base64. */
-function skipPlain(piece: string, from: number): number {
+function findQuoteOrEscape(piece: string, from: number): number {
   QUOTE_OR_ESCAPE.lastIndex = from;
   return (QUOTE_OR_ESCAPE.test(piece) ? QUOTE_OR_ESCAPE.lastIndex : piece.length) - 1;
 }

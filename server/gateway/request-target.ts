@@ -1,14 +1,14 @@
 import type { HttpHandler } from "./access-control.ts";
 
-const BROKEN_ESCAPE = /%(?![\da-f]{2})/i;
+const INVALID_ESCAPE = /%(?![\da-f]{2})/i;
 /** Letters, digits and the like that are escaped without need. */
 const NEEDLESS_ESCAPE = /%(?:2[de]|3\d|[46][1-9a-f]|[57][\da]|5f|7e)/gi;
 
 /** Reads what a request is for as Go's server does: the proxy form and needless escapes are taken off its URL. */
-export function readingTargets(next: HttpHandler): HttpHandler {
+export function withNormalizedTarget(next: HttpHandler): HttpHandler {
   return async (request, response) => {
     const { url = "/" } = request;
-    if (BROKEN_ESCAPE.test(pathOf(url))) {
+    if (INVALID_ESCAPE.test(pathOf(url))) {
       response.writeHead(400, { "Content-Type": "text/plain; charset=utf-8", Connection: "close" });
       response.end("400 Bad Request");
       return;
@@ -21,7 +21,7 @@ export function readingTargets(next: HttpHandler): HttpHandler {
 }
 
 /** Sends whoever asks for a path with `//`, `.` or `..` in it to the one that it means, as Go's ServeMux does. */
-export function redirectingToClean(next: HttpHandler): HttpHandler {
+export function withCleanPathRedirect(next: HttpHandler): HttpHandler {
   return async (request, response) => {
     const { url = "/" } = request;
     const path = pathOf(url);

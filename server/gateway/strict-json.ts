@@ -4,8 +4,8 @@ import { ScalarType, type DescField, type DescMessage, type JsonValue } from "@b
 const MAX_NESTING = 1500;
 /** A number as JSON writes it; a 64-bit integer may stand in a text. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-const STANDARD = /^[A-Za-z0-9+/\r\n]*(?:={1,2}[\r\n]*)?$/;
-const URL_SAFE = /^[\w\r\n-]*(?:={1,2}[\r\n]*)?$/;
+const STANDARD_BASE64 = /^[A-Za-z0-9+/\r\n]*(?:={1,2}[\r\n]*)?$/;
+const URL_SAFE_BASE64 = /^[\w\r\n-]*(?:={1,2}[\r\n]*)?$/;
 const BIG_INTEGERS: ReadonlySet<ScalarType> = new Set([ScalarType.INT64, ScalarType.UINT64]);
 
 /**
@@ -15,11 +15,11 @@ const BIG_INTEGERS: ReadonlySet<ScalarType> = new Set([ScalarType.INT64, ScalarT
 export function checkStructure(text: string): void {
   const open: (Set<string> | undefined)[] = [];
   let [start, end] = [0, 0];
-  for (let at = 0; at < text.length; at++) {
-    const character = text[at];
+  for (let index = 0; index < text.length; index++) {
+    const character = text[index];
     if (character === '"') {
-      [start, end] = [at, stringEnd(text, at)];
-      at = end - 1;
+      [start, end] = [index, stringEnd(text, index)];
+      index = end - 1;
     } else if (character === "{" || character === "[") {
       if (open.push(character === "{" ? new Set() : undefined) > MAX_NESTING) throw new Error("exceeded max depth");
     } else if (character === "}" || character === "]") open.pop();
@@ -48,19 +48,21 @@ export function checkMessage(type: DescMessage, json: JsonValue): void {
   if (typeof json !== "object" || json === null || Array.isArray(json)) return;
   for (const field of type.fields) {
     const value = json[field.jsonName] ?? json[field.name];
-    for (const each of Array.isArray(value) ? value : [value]) if (each !== undefined) checkValue(field, each);
+    for (const element of Array.isArray(value) ? value : [value]) if (element !== undefined) checkValue(field, element);
   }
 }
 
 function checkValue(field: DescField, value: JsonValue): void {
   if (field.message) checkMessage(field.message, value);
   if (typeof value !== "string" || field.scalar === undefined) return;
-  const isRight =
+  const isValid =
     field.scalar === ScalarType.BYTES ? isBase64(value) : !BIG_INTEGERS.has(field.scalar) || NUMBER.test(value);
-  if (!isRight) throw new Error(`invalid value for ${ScalarType[field.scalar].toLowerCase()} field ${field.name}`);
+  if (!isValid) throw new Error(`invalid value for ${ScalarType[field.scalar].toLowerCase()} field ${field.name}`);
 }
 
 /** With the padding that its length needs, or with none. */
 function isBase64(text: string): boolean {
-  return (/[-_]/.test(text) ? URL_SAFE : STANDARD).test(text) && (text.length % 4 === 0 || !text.includes("="));
+  return (
+    (/[-_]/.test(text) ? URL_SAFE_BASE64 : STANDARD_BASE64).test(text) && (text.length % 4 === 0 || !text.includes("="))
+  );
 }

@@ -31,10 +31,10 @@ export class FrameReader {
   /** What has come and not been read; put together once the frame that it begins with is whole. */
   #chunks: Buffer[] = [];
   #length = 0;
-  #wanted = MIN_FRAME_BYTES;
+  #neededBytes = MIN_FRAME_BYTES;
   /** Of a message in several frames. */
-  #parts: Buffer | undefined;
-  #partsBytes = 0;
+  #fragments: Buffer | undefined;
+  #fragmentBytes = 0;
 
   constructor(maxMessageBytes: number) {
     this.#maxMessageBytes = maxMessageBytes;
@@ -42,20 +42,20 @@ export class FrameReader {
 
   /** What has come, and is no whole message yet. */
   get heldBytes(): number {
-    return this.#length + (this.#parts ? this.#partsBytes : 0);
+    return this.#length + (this.#fragments ? this.#fragmentBytes : 0);
   }
 
   *push(bytes: Buffer): Generator<WebSocketMessage> {
     this.#chunks.push(bytes);
     this.#length += bytes.length;
-    if (this.#length < this.#wanted) return;
+    if (this.#length < this.#neededBytes) return;
     let rest = this.#chunks.length === 1 ? bytes : Buffer.concat(this.#chunks);
     for (;;) {
       const frame = readFrame(rest, this.#maxMessageBytes);
       if (typeof frame === "number") {
         this.#chunks = rest.length === 0 ? [] : [rest];
         this.#length = rest.length;
-        this.#wanted = frame;
+        this.#neededBytes = frame;
         return;
       }
       if (frame === "broken") {
@@ -63,13 +63,13 @@ export class FrameReader {
         return;
       }
       rest = rest.subarray(frame.end);
-      const message = this.#messageOf(frame);
+      const message = this.#handleFrame(frame);
       if (message) yield message;
       if (message?.kind === "broken") return;
     }
   }
 
-  #messageOf({ isFinal, opcode, payload }: Frame): WebSocketMessage | undefined {
+  #handleFrame({ isFinal, opcode, payload }: Frame): WebSocketMessage | undefined {
     switch (opcode) {
       case Opcode.Ping:
         return { kind: "ping", payload };
@@ -79,43 +79,44 @@ export class FrameReader {
         return { kind: "close" };
       case Opcode.Text:
       case Opcode.Binary:
-        if (this.#parts) return { kind: "broken" };
+        if (this.#fragments) return { kind: "broken" };
         if (isFinal) return { kind: "text", text: payload.toString() };
-        this.#parts = Buffer.alloc(0);
-        this.#partsBytes = 0;
+        this.#fragments = Buffer.alloc(0);
+        this.#fragmentBytes = 0;
         break;
       case Opcode.Continuation:
         break;
       default:
         return { kind: "broken" };
     }
-    if (!this.#parts) return { kind: "broken" };
-    const length = this.#partsBytes + payload.length;
+    if (!this.#fragments) return { kind: "broken" };
+    const length = this.#fragmentBytes + payload.length;
     if (length > this.#maxMessageBytes) return { kind: "broken" };
     // In one buffer: a part of one byte would take a hundred by itself.
-    if (length > this.#parts.length) this.#parts = Buffer.concat([this.#parts], length + this.#partsBytes);
-    this.#partsBytes += payload.copy(this.#parts, this.#partsBytes);
+    if (length > this.#fragments.length)
+      this.#fragments = Buffer.concat([this.#fragments], length + this.#fragmentBytes);
+    this.#fragmentBytes += payload.copy(this.#fragments, this.#fragmentBytes);
     if (!isFinal) return undefined;
-    const text = this.#parts.toString("utf8", 0, length);
-    this.#parts = undefined;
+    const text = this.#fragments.toString("utf8", 0, length);
+    this.#fragments = undefined;
     return { kind: "text", text };
   }
 }
 
 /** A whole frame as servers send them. */
-export function frameOf(opcode: Opcode, payload: Buffer): Buffer {
+export function encodeFrame(opcode: Opcode, payload: Buffer): Buffer {
   const { length } = payload;
-  const head = Buffer.alloc(length < 126 ? 2 : length < 65_536 ? 4 : 10);
-  head[0] = FIN | opcode;
-  if (length < 126) head[1] = length;
+  const header = Buffer.alloc(length < 126 ? 2 : length < 65_536 ? 4 : 10);
+  header[0] = FIN | opcode;
+  if (length < 126) header[1] = length;
   else if (length < 65_536) {
-    head[1] = 126;
-    head.writeUInt16BE(length, 2);
+    header[1] = 126;
+    header.writeUInt16BE(length, 2);
   } else {
-    head[1] = 127;
-    head.writeBigUInt64BE(BigInt(length), 2);
+    header[1] = 127;
+    header.writeBigUInt64BE(BigInt(length), 2);
   }
-  return Buffer.concat([head, payload]);
+  return Buffer.concat([header, payload]);
 }
 
 /** The frame that bytes begin with; a number: so many bytes have to be there first. */
@@ -130,24 +131,24 @@ function readFrame(bytes: Buffer, maxBytes: number): Frame | number | "broken" {
   if ((second & MASKED) === 0 || (first & RESERVED) !== 0) return "broken";
   if (isControl && (!isFinal || shortLength > MAX_CONTROL_BYTES)) return "broken";
   const lengthBytes = shortLength === 126 ? 2 : shortLength === 127 ? 8 : 0;
-  const maskAt = 2 + lengthBytes;
-  if (bytes.length < maskAt + 4) return maskAt + 4;
+  const maskOffset = 2 + lengthBytes;
+  if (bytes.length < maskOffset + 4) return maskOffset + 4;
   const length =
     lengthBytes === 0 ? shortLength : lengthBytes === 2 ? bytes.readUInt16BE(2) : Number(bytes.readBigUInt64BE(2));
   if (length > maxBytes) return "broken";
-  const start = maskAt + 4;
+  const start = maskOffset + 4;
   if (bytes.length < start + length) return start + length;
-  const payload = unmasked(bytes.subarray(start, start + length), bytes.subarray(maskAt, start));
+  const payload = unmask(bytes.subarray(start, start + length), bytes.subarray(maskOffset, start));
   return { isFinal, opcode, payload, end: start + length };
 }
 
 /** A copy without the mask (RFC 6455, 5.3). Four bytes at a time: a frame may have megabytes. */
-function unmasked(masked: Buffer, mask: Buffer): Buffer {
+function unmask(masked: Buffer, mask: Buffer): Buffer {
   const payload = Buffer.from(masked);
   const words = new DataView(payload.buffer, payload.byteOffset, payload.length);
   const word = mask.readInt32LE(0);
-  let at = 0;
-  for (; at + 4 <= payload.length; at += 4) words.setInt32(at, words.getInt32(at, true) ^ word, true);
-  for (; at < payload.length; at++) words.setUint8(at, words.getUint8(at) ^ mask.readUint8(at % 4));
+  let offset = 0;
+  for (; offset + 4 <= payload.length; offset += 4) words.setInt32(offset, words.getInt32(offset, true) ^ word, true);
+  for (; offset < payload.length; offset++) words.setUint8(offset, words.getUint8(offset) ^ mask.readUint8(offset % 4));
   return payload;
 }

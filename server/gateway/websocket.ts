@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { Readable, type Duplex } from "node:stream";
-import { FrameReader, frameOf, Opcode } from "./websocket-frame.ts";
+import { FrameReader, encodeFrame, Opcode } from "./websocket-frame.ts";
 
 /** RFC 6455, 1.3: what proves that the server has understood the handshake. */
 const HANDSHAKE_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -47,7 +47,7 @@ export function acceptWebSocket(
 }
 
 /** What a method may know of the request: where it comes from, and a token from the protocol or the cookie. */
-export function headersOfWebSocket({ headers }: IncomingMessage): IncomingHttpHeaders {
+export function webSocketCallHeaders({ headers }: IncomingMessage): IncomingHttpHeaders {
   const { origin, referer, cookie = "", "sec-websocket-protocol": protocol } = headers;
   const [, fromProtocol] = /Bearer,(.*)$/.exec(protocol ?? "") ?? [];
   const [, fromCookie] = /(?:^|;\s*)token=([^;]*)/.exec(cookie) ?? [];
@@ -72,18 +72,18 @@ class Connection implements WebSocketConnection {
     this.#onOverhead = onOverhead;
     this.#socket = socket;
     this.#frames = new FrameReader(maxMessageBytes);
-    const makeRoom = (): void => {
+    const resumeReading = (): void => {
       this.#isFull = false;
-      this.#readOn();
+      this.#updateBackpressure();
     };
-    this.texts = new Readable({ objectMode: true, read: makeRoom });
+    this.texts = new Readable({ objectMode: true, read: resumeReading });
     // The method wants no more texts. They are dropped from now on: pings and the client's hang-up come behind them.
-    this.texts.once("close", makeRoom);
+    this.texts.once("close", resumeReading);
     socket.on("drain", () => {
-      this.#readOn();
+      this.#updateBackpressure();
     });
     socket.on("data", (bytes: Buffer) => {
-      this.#take(bytes);
+      this.#onData(bytes);
     });
     socket.on("error", () => {
       socket.destroy();
@@ -93,12 +93,12 @@ class Connection implements WebSocketConnection {
     });
     // A GET that came before it may have left the socket able to stay half open.
     socket.once("end", () => this.close());
-    if (head.length > 0) this.#take(head);
+    if (head.length > 0) this.#onData(head);
   }
 
   send(text: string): boolean {
     if (this.#isClosed || !this.#socket.writable) return true;
-    return this.#socket.write(frameOf(Opcode.Text, Buffer.from(text)));
+    return this.#socket.write(encodeFrame(Opcode.Text, Buffer.from(text)));
   }
 
   drained(): Promise<void> {
@@ -119,7 +119,7 @@ class Connection implements WebSocketConnection {
     this.#isClosed = true;
     const reason = Buffer.alloc(2);
     reason.writeUInt16BE(code);
-    this.#socket.end(frameOf(Opcode.Close, reason), () => {
+    this.#socket.end(encodeFrame(Opcode.Close, reason), () => {
       this.#socket.destroy();
     });
   }
@@ -130,19 +130,19 @@ class Connection implements WebSocketConnection {
   }
 
   /** Who does not take the answers to its pings is not read any further either. */
-  #readOn(): void {
+  #updateBackpressure(): void {
     if (this.#isFull || this.#socket.writableNeedDrain) this.#socket.pause();
     else this.#socket.resume();
   }
 
-  #take(bytes: Buffer): void {
+  #onData(bytes: Buffer): void {
     this.#socket.cork();
-    this.#answer(bytes);
+    this.#handleMessages(bytes);
     this.#socket.uncork();
-    this.#readOn();
+    this.#updateBackpressure();
   }
 
-  #answer(bytes: Buffer): void {
+  #handleMessages(bytes: Buffer): void {
     let overhead = this.#frames.heldBytes + bytes.length;
     for (const message of this.#frames.push(bytes)) {
       switch (message.kind) {
@@ -152,7 +152,7 @@ class Connection implements WebSocketConnection {
           if (!this.texts.push(`${message.text}\n`)) this.#isFull = true;
           break;
         case "ping":
-          if (!this.#isClosed) this.#socket.write(frameOf(Opcode.Pong, message.payload));
+          if (!this.#isClosed) this.#socket.write(encodeFrame(Opcode.Pong, message.payload));
           break;
         case "close":
           this.close();

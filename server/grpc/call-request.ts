@@ -1,17 +1,20 @@
 import type { RequestHeaders } from "../http2/request-headers.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, type Status } from "../rpc/status.ts";
-import { timeoutMsOf } from "../rpc/timeout-header.ts";
+import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
-const TYPE = "application/grpc";
+const GRPC_CONTENT_TYPE = "application/grpc";
 /** Characters of a header that a refusal repeats: one byte on the wire may name thousands. */
-const MAX_QUOTED = 256;
+const MAX_QUOTED_LENGTH = 256;
 
 /** Whether a request is a call; what follows the type names a codec, of which there is one. */
-export function isCall(headers: RequestHeaders): boolean {
+export function isGrpcRequest(headers: RequestHeaders): boolean {
   const type = headers.get("content-type") ?? "";
   return (
-    type.startsWith(TYPE) && (type.length === TYPE.length || type[TYPE.length] === "+" || type[TYPE.length] === ";")
+    type.startsWith(GRPC_CONTENT_TYPE) &&
+    (type.length === GRPC_CONTENT_TYPE.length ||
+      type[GRPC_CONTENT_TYPE.length] === "+" ||
+      type[GRPC_CONTENT_TYPE.length] === ";")
   );
 }
 
@@ -36,23 +39,26 @@ export class CallTable {
   }
 
   /** Reads what matters of a call's headers, as grpc-go does (internal/transport/http2_server.go, `operateHeaders`). */
-  requestOf(headers: RequestHeaders): CallRequest {
+  parseRequest(headers: RequestHeaders): CallRequest {
     const verb = headers.get(":method") ?? "";
     if (verb !== "POST") {
-      const message = `Received a HEADERS frame with :method ${JSON.stringify(verb.slice(0, MAX_QUOTED))} which should be POST`;
+      const message = `Received a HEADERS frame with :method ${JSON.stringify(verb.slice(0, MAX_QUOTED_LENGTH))} which should be POST`;
       return { refusal: { code: Code.INTERNAL, message }, httpStatus: 405 };
     }
     const timeout = headers.get("grpc-timeout");
-    const timeoutMs = timeoutMsOf(timeout);
+    const timeoutMs = parseTimeoutMs(timeout);
     if (timeout !== undefined && timeoutMs === undefined) {
-      const message = `malformed grpc-timeout: ${JSON.stringify(timeout.slice(0, MAX_QUOTED))}`;
+      const message = `malformed grpc-timeout: ${JSON.stringify(timeout.slice(0, MAX_QUOTED_LENGTH))}`;
       return { refusal: { code: Code.INTERNAL, message }, httpStatus: 400 };
     }
     const path = headers.get(":path") ?? "";
     const method = this.#methods.get(path);
     if (method) return { method, timeoutMs };
     return {
-      refusal: { code: Code.UNIMPLEMENTED, message: unknownMethodText(path.slice(0, MAX_QUOTED), this.#services) },
+      refusal: {
+        code: Code.UNIMPLEMENTED,
+        message: unknownMethodText(path.slice(0, MAX_QUOTED_LENGTH), this.#services),
+      },
       httpStatus: 200,
     };
   }
@@ -61,9 +67,9 @@ export class CallTable {
 /** What grpc-go says of a path that names no method. */
 export function unknownMethodText(path: string, services: ReadonlySet<string>): string {
   const name = path.startsWith("/") ? path.slice(1) : path;
-  const at = name.lastIndexOf("/");
-  if (at < 0) return `malformed method name: ${JSON.stringify(path)}`;
-  const service = name.slice(0, at);
+  const slashIndex = name.lastIndexOf("/");
+  if (slashIndex < 0) return `malformed method name: ${JSON.stringify(path)}`;
+  const service = name.slice(0, slashIndex);
   if (!services.has(service)) return `unknown service ${service}`;
-  return `unknown method ${name.slice(at + 1)} for service ${service}`;
+  return `unknown method ${name.slice(slashIndex + 1)} for service ${service}`;
 }

@@ -7,7 +7,7 @@ const CONTENT_TYPE = frequentField("content-type", "application/grpc");
 const OK = frequentField("grpc-status", "0");
 
 /** What each answer begins with. */
-export const ANSWER_HEADERS: readonly HeaderField[] = frequentFields(headerField(":status", "200"), CONTENT_TYPE);
+export const RESPONSE_HEADERS: readonly HeaderField[] = frequentFields(headerField(":status", "200"), CONTENT_TYPE);
 /** What a call ends with that has gone well. */
 const OK_TRAILERS: readonly HeaderField[] = frequentFields(OK);
 
@@ -21,17 +21,17 @@ export function trailersOf({ code, message }: Status): readonly HeaderField[] {
   if (code === Code.OK) return OK_TRAILERS;
   return [
     headerField("grpc-status", String(code)),
-    headerField("grpc-message", encodedMessage(message.slice(0, MAX_MESSAGE_LENGTH))),
+    headerField("grpc-message", percentEncode(message.slice(0, MAX_MESSAGE_LENGTH))),
   ];
 }
 
 /** A whole answer that says nothing but how the call has ended. */
-export function onlyStatus(status: Status, httpStatus = 200): readonly HeaderField[] {
+export function trailersOnlyResponse(status: Status, httpStatus = 200): readonly HeaderField[] {
   return [headerField(":status", String(httpStatus)), CONTENT_TYPE, ...trailersOf(status)];
 }
 
 /** gRPC's percent-encoding: printable ASCII but the percent sign stays as it is. */
-function encodedMessage(message: string): string {
+function percentEncode(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   return Array.from(byteString(utf8.encode(message)), (character) =>
     /[ -$&-~]/.test(character) ? character : `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`,

@@ -1,12 +1,12 @@
 import type { Socket } from "node:net";
-import { socketBeneath } from "./socket-beneath.ts";
+import { underlyingSocket } from "./socket-beneath.ts";
 
 /** The connections that the callers of some ports may have at a time; more are hung up on. */
-export class ConnectionShare {
+export class ConnectionLimiter {
   readonly max: number;
   readonly #onFull: () => void;
   /** Where somebody is preferred: the others, in the order in which they came. */
-  readonly #strangers: Set<Socket> | undefined;
+  readonly #untrusted: Set<Socket> | undefined;
   #open = 0;
   #isFull = false;
 
@@ -17,20 +17,20 @@ export class ConnectionShare {
   constructor(max: number, onFull: () => void, { prefersTrusted = false } = {}) {
     this.max = max;
     this.#onFull = onFull;
-    if (prefersTrusted) this.#strangers = new Set();
+    if (prefersTrusted) this.#untrusted = new Set();
   }
 
   /** Whether there was room; it is given back when the connection is closed. */
-  take(socket: Socket): boolean {
+  admit(socket: Socket): boolean {
     if (this.#open >= this.max) {
       if (!this.#isFull) this.#onFull();
       this.#isFull = true;
-      if (!this.#makeRoom()) return false;
+      if (!this.#evictOldestUntrusted()) return false;
     }
     this.#open++;
-    this.#strangers?.add(socket);
+    this.#untrusted?.add(socket);
     socket.once("close", () => {
-      this.#strangers?.delete(socket);
+      this.#untrusted?.delete(socket);
       this.#open--;
       if (this.#open < this.max / 2) this.#isFull = false;
     });
@@ -39,14 +39,14 @@ export class ConnectionShare {
 
   /** Who is on the other side has shown that it belongs here. */
   trust(socket: Socket): void {
-    this.#strangers?.delete(socketBeneath(socket));
+    this.#untrusted?.delete(underlyingSocket(socket));
   }
 
-  #makeRoom(): boolean {
-    const [first] = this.#strangers ?? [];
-    if (!first) return false;
-    this.#strangers?.delete(first);
-    first.destroy();
+  #evictOldestUntrusted(): boolean {
+    const [oldest] = this.#untrusted ?? [];
+    if (!oldest) return false;
+    this.#untrusted?.delete(oldest);
+    oldest.destroy();
     return true;
   }
 }

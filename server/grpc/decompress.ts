@@ -7,10 +7,10 @@ import { Semaphore } from "../scheduling/semaphore.ts";
  * How many messages are decompressed at a time, for all clients together. A message may grow a thousandfold, and zlib
  * uses the same thread pool as the WAL.
  */
-const MAX_AT_ONCE = 2;
+const MAX_CONCURRENT = 2;
 
 const unzip = promisify(gunzip);
-const slots = new Semaphore(MAX_AT_ONCE);
+const slots = new Semaphore(MAX_CONCURRENT);
 
 /** Decompresses a gzip message. If `signal` aborts before the work starts, drops the message and returns undefined. */
 export async function decompress(

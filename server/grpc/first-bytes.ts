@@ -7,7 +7,7 @@ import { after } from "../timers/after.ts";
 const FIRST_BYTES_TIMEOUT_MS = 5 * 60 * 1000;
 
 /** Of a caller that ended a fresh TLS connection; members that refuse a certificate's names do, having no alert to send. */
-export const HUNG_UP =
+export const TLS_CLOSED_MESSAGE =
   "the connection was closed during or right after the TLS handshake without any data; " +
   'from a member, this is equivalent to "remote error: tls: bad certificate" and means ' +
   "that it does not accept this server's certificate";
@@ -16,7 +16,7 @@ export const HUNG_UP =
  * What a connection says first, as much of it as is enough, which is put back. Undefined: it ended or said nothing for too long.
  * Rejects if the connection fails, or if TLS was agreed on and then not used.
  */
-export function firstBytes(
+export function peekFirstBytes(
   socket: Socket,
   isEnough: (first: Buffer) => boolean = () => true,
 ): Promise<Buffer | undefined> {
@@ -44,7 +44,7 @@ export function firstBytes(
     };
     const onClose = (): void => {
       timer.cancel();
-      if (socket instanceof TLSSocket) reject(new Error(HUNG_UP));
+      if (socket instanceof TLSSocket) reject(new Error(TLS_CLOSED_MESSAGE));
       else resolve(undefined);
     };
     socket.once("error", onError);

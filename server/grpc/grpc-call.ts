@@ -1,5 +1,5 @@
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import { isLent } from "../base/lent-buffer.ts";
+import { isBorrowedBuffer } from "../base/lent-buffer.ts";
 import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
@@ -7,23 +7,23 @@ import type { CallAccount } from "../memory/call-account.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext } from "../rpc/service.ts";
-import { BUG, Code, type Status } from "../rpc/status.ts";
+import { INTERNAL_ERROR_STATUS, Code, type Status } from "../rpc/status.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
-import { ANSWER_HEADERS, onlyStatus, trailersOf } from "./call-status.ts";
-import { prefixOf } from "./message-reader.ts";
+import { RESPONSE_HEADERS, trailersOnlyResponse, trailersOf } from "./call-status.ts";
+import { messagePrefix } from "./message-reader.ts";
 import type { Caller } from "./caller.ts";
 import type { HandledStream } from "./request-handler.ts";
 
 /** What etcd's clients say of themselves in the metadata of every call. */
-const CLIENT_VERSION = "client-api-version";
+const CLIENT_VERSION_KEY = "client-api-version";
 
 /** What may wait for a client before its small answers count as well. */
 const MAX_UNCOUNTED_BYTES = 256 * 1024;
 
-const EXPIRED: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
+const DEADLINE_EXCEEDED_STATUS: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
 
 /** A request that is a call, and where it came from. */
-export interface Calling {
+export interface IncomingCall {
   readonly caller: Caller;
   readonly stream: HandledStream;
   readonly headers: RequestHeaders;
@@ -44,20 +44,21 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   /** When the handler began; undefined: it has not. */
   #startMs: number | undefined;
   #onCancelled: (() => void)[] | undefined;
-  #hasBegunAnswer = false;
+  #hasSentHeaders = false;
   #isEnded = false;
-  #isOver = false;
+  #isFinished = false;
   #onFinished: (() => void)[] | undefined;
 
   protected abstract readonly method: BoundMethod;
 
   /** `ownBytes`: what a call of its kind takes while it is open. */
-  constructor({ caller, stream, headers, timeoutMs }: Calling, ownBytes: number) {
+  constructor({ caller, stream, headers, timeoutMs }: IncomingCall, ownBytes: number) {
     this.memory = caller.session.openCall(ownBytes + headers.size);
     this.caller = caller;
     this.stream = stream;
     this.#headers = headers;
-    if (timeoutMs !== undefined) this.#deadline = after(timeoutMs, () => this.breakOff(EXPIRED), { keepsAlive: false });
+    if (timeoutMs !== undefined)
+      this.#deadline = after(timeoutMs, () => this.cancelWithStatus(DEADLINE_EXCEEDED_STATUS), { keepsAlive: false });
   }
 
   metadata(key: string): string | undefined {
@@ -90,42 +91,42 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   }
 
   onFinished(run: () => void): void {
-    if (this.#isOver) run();
+    if (this.#isFinished) run();
     else (this.#onFinished ??= []).push(run);
   }
 
   abort(): void {
     const { session } = this.caller;
-    session.streams.breakOff(this.stream, ErrorCode.CANCEL);
+    session.streams.abort(this.stream, ErrorCode.CANCEL);
     session.flushSoon();
   }
 
   onSent(): void {
-    if (this.stream.isAnswerOver) this.#beOver();
+    if (this.stream.isResponseEnded) this.#finish();
   }
 
   /** The client is gone, or does not want the answer any more. */
   onReset(): void {
-    this.#beOver();
+    this.#finish();
     if (this.isCancelled) return;
     this.isCancelled = true;
     this.#deadline?.cancel();
-    const waiting = this.#onCancelled ?? [];
+    const callbacks = this.#onCancelled ?? [];
     this.#onCancelled = undefined;
-    for (const run of waiting) run();
+    for (const run of callbacks) run();
   }
 
   /** Messages that still wait for their turns are not wanted. Once the call is over nobody would count them. */
   protected abstract dropInput(): void;
 
-  #beOver(): void {
-    this.#isOver = true;
+  #finish(): void {
+    this.#isFinished = true;
     this.dropInput();
     // A call that is broken off stays in memory until its last answers have left.
     if (this.stream.waitingBytes === 0) this.memory.close();
-    const waiting = this.#onFinished ?? [];
+    const callbacks = this.#onFinished ?? [];
     this.#onFinished = undefined;
-    for (const run of waiting) run();
+    for (const run of callbacks) run();
   }
 
   /** A request from its bytes; undefined: there is none in them, and the call has ended. */
@@ -134,19 +135,19 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     try {
       return this.method.decode(bytes);
     } catch (error) {
-      this.refuse(error);
+      this.failDecoding(error);
       return undefined;
     }
   }
 
   /** Ends the call with what decoding its request has thrown. */
-  protected refuse(error: unknown): void {
-    const isBadText = (error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA";
-    const why = isBadText
+  protected failDecoding(error: unknown): void {
+    const isInvalidUtf8 = (error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA";
+    const reason = isInvalidUtf8
       ? "string field contains invalid UTF-8"
       : (this.caller.options.unreadableText ?? messageOf(error));
-    const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${why}` };
-    this.breakOff(statusOf(error) ?? unreadable);
+    const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${reason}` };
+    this.cancelWithStatus(statusOf(error) ?? unreadable);
   }
 
   /** Runs the handler as work of its own: a bug in it, or in what comes of it later, ends this call alone. */
@@ -154,26 +155,26 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     if (this.isCancelled || this.#isEnded) return;
     this.#startMs = performance.now();
     const { options } = this.caller;
-    options.onCallStart?.(this.method, this.metadata(CLIENT_VERSION));
-    options.guard.run({ name: this.method.path, fail: () => this.breakOff(BUG) }, handle);
+    options.onCallStart?.(this.method, this.metadata(CLIENT_VERSION_KEY));
+    options.guard.run({ name: this.method.path, fail: () => this.cancelWithStatus(INTERNAL_ERROR_STATUS) }, handle);
   }
 
   /** Sends a message, unless nobody wants it any more. */
-  protected answer(message: unknown): void {
+  protected sendResponse(message: unknown): void {
     if (this.isCancelled || this.#isEnded || this.memory.isClosed) return;
     const { session, options } = this.caller;
-    const sharing = this.method.encodeSharing?.(message);
-    const bytes = sharing?.own ?? this.method.encode(message);
-    const length = bytes.length + (sharing?.shared.length ?? 0);
+    const sharedEncoding = this.method.encodeShared?.(message);
+    const bytes = sharedEncoding?.own ?? this.method.encode(message);
+    const length = bytes.length + (sharedEncoding?.shared.length ?? 0);
     if (this.method.kind === "unary") this.memory.onEncoded(this.method, length);
     if (this.record) [this.record.response, this.record.responseBytes] = [message, length];
     options.onSent?.(this.method, length);
-    if (!isLent(bytes)) options.onGarbage?.(sharing?.madeBytes ?? length);
-    if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
-    this.#hasBegunAnswer = true;
-    session.streams.send(this.stream, prefixOf(length));
+    if (!isBorrowedBuffer(bytes)) options.onGarbage?.(sharedEncoding?.allocatedBytes ?? length);
+    if (!this.#hasSentHeaders) session.streams.respond(this.stream, RESPONSE_HEADERS);
+    this.#hasSentHeaders = true;
+    session.streams.send(this.stream, messagePrefix(length));
     session.streams.send(this.stream, bytes);
-    if (sharing) session.streams.send(this.stream, sharing.shared);
+    if (sharedEncoding) session.streams.send(this.stream, sharedEncoding.shared);
     session.flushSoon();
   }
 
@@ -186,12 +187,12 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     if (this.#startMs !== undefined)
       options.onCallEnd?.(this.method, status.code, performance.now() - this.#startMs, this.record);
     this.record = undefined;
-    session.streams.end(this.stream, this.#hasBegunAnswer ? trailersOf(status) : onlyStatus(status));
+    session.streams.end(this.stream, this.#hasSentHeaders ? trailersOf(status) : trailersOnlyResponse(status));
     session.flushSoon();
   }
 
   /** Ends the call while its handler may be at work, which is told that nobody waits any more. */
-  protected breakOff(status: Status): void {
+  protected cancelWithStatus(status: Status): void {
     this.end(status);
     this.onReset();
   }
@@ -200,6 +201,6 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   protected fail(error: unknown): void {
     const status = statusOf(error);
     if (!status) this.caller.options.guard.onBug(error);
-    this.end(status ?? BUG);
+    this.end(status ?? INTERNAL_ERROR_STATUS);
   }
 }

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import type { ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
-import { remoteOf } from "../ports/guard-socket.ts";
+import { formatRemoteAddress } from "../ports/guard-socket.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
 import { tlsPeerOf } from "../rpc/tls-peer.ts";
-import { type CallTable, isCall } from "./call-request.ts";
-import { onlyStatus } from "./call-status.ts";
+import { type CallTable, isGrpcRequest } from "./call-request.ts";
+import { trailersOnlyResponse } from "./call-status.ts";
 import type { Caller } from "./caller.ts";
 import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import { Http2Session } from "./http2-session.ts";
@@ -37,7 +37,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     this.options = options;
     // A socket that is closed does not know it any more.
     this.host = socket.remoteAddress ?? "";
-    this.remote = remoteOf(socket);
+    this.remote = formatRemoteAddress(socket);
     this.#calls = calls;
     const work = { name: `connection from ${this.remote}`, fail: () => void socket.destroy() };
     this.guarded = (task) => options.guard.run(work, task);
@@ -54,9 +54,9 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
 
   onRequest(stream: HandledStream, headers: RequestHeaders, isEnd: boolean): void {
     const { onPlainRequest } = this.options;
-    if (!onPlainRequest || (isCall(headers) && !this.#calls.isEmpty)) this.#call(stream, headers);
+    if (!onPlainRequest || (isGrpcRequest(headers) && !this.#calls.isEmpty)) this.#startCall(stream, headers);
     else stream.owner = new PlainExchange(this.session, stream, headers, onPlainRequest);
-    if (isEnd) stream.owner?.onData(NOTHING, true);
+    if (isEnd) stream.owner?.onData(EMPTY, true);
   }
 
   onData({ owner }: HandledStream, bytes: Uint8Array, isEnd: boolean): void {
@@ -71,17 +71,18 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     owner?.onSent();
   }
 
-  #call(stream: HandledStream, headers: RequestHeaders): void {
-    const request = this.#calls.requestOf(headers);
+  #startCall(stream: HandledStream, headers: RequestHeaders): void {
+    const request = this.#calls.parseRequest(headers);
     if ("refusal" in request) {
-      this.session.streams.end(stream, onlyStatus(request.refusal, request.httpStatus));
+      this.session.streams.end(stream, trailersOnlyResponse(request.refusal, request.httpStatus));
       this.session.flushSoon();
       return;
     }
     const { method, timeoutMs } = request;
-    const calling = { caller: this, stream, headers, timeoutMs };
-    stream.owner = method.kind === "unary" ? new UnaryCall(calling, method) : new StreamingCall(calling, method);
+    const incomingCall = { caller: this, stream, headers, timeoutMs };
+    stream.owner =
+      method.kind === "unary" ? new UnaryCall(incomingCall, method) : new StreamingCall(incomingCall, method);
   }
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);

@@ -23,7 +23,7 @@ export class GrpcServer {
   readonly #calls: CallTable;
   readonly #connections = new Set<GrpcConnection>();
   /** Runs while there are connections. */
-  #ticks: RunningTimer | undefined;
+  #tickTimer: RunningTimer | undefined;
   #isStopping = false;
   #onEmpty: () => void = () => undefined;
 
@@ -52,13 +52,13 @@ export class GrpcServer {
     const limits = isSecure(socket) && this.#options.onPlainRequest ? this.#tlsLimits : this.#limits;
     const connection = new GrpcConnection(socket, this.#calls, this.#options, limits, this.#accounts);
     this.#connections.add(connection);
-    this.#ticks ??= every(1000, () => this.#tick());
+    this.#tickTimer ??= every(1000, () => this.#tick());
     socket.on("error", ignore);
     socket.once("close", () => {
       this.#connections.delete(connection);
       if (this.#connections.size > 0) return;
-      this.#ticks?.cancel();
-      this.#ticks = undefined;
+      this.#tickTimer?.cancel();
+      this.#tickTimer = undefined;
       this.#onEmpty();
     });
   }

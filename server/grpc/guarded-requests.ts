@@ -2,15 +2,15 @@ import type { IncomingMessage, RequestListener, ServerResponse } from "node:http
 import type { ClientGuard } from "../ports/client-guard.ts";
 
 /** Answers a request of plain HTTP; what it throws is a bug. */
-export type HttpAnswer = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
+export type HttpResponder = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
 /** How an answer is put on a port: a bug in it is answered 500, and a sender that goes away is nobody's failure. */
-export function guardRequests(guard: ClientGuard, answer: HttpAnswer): RequestListener {
+export function guardRequests(guard: ClientGuard, respond: HttpResponder): RequestListener {
   return (request, response) => {
     request.on("error", ignore);
     response.on("error", ignore);
     const name = `${String(request.method)} ${String(request.url)}`;
-    guard.run({ name, fail: () => fail(response) }, () => answer(request, response));
+    guard.run({ name, fail: () => fail(response) }, () => respond(request, response));
   };
 }
 

@@ -2,11 +2,11 @@ import { createServer, type RequestListener, type Server as HttpServer } from "n
 import type { Socket } from "node:net";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
-import { headBytes } from "../rpc/head-bytes.ts";
+import { estimateHeaderBytes } from "../rpc/head-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
-import { oneAtATime, type AnswerInTurn } from "./one-at-a-time.ts";
+import { serializeRequests, type SerialRequestHandler } from "./one-at-a-time.ts";
 import { paceInput } from "./paced-input.ts";
-import { guardRequests, type HttpAnswer } from "./guarded-requests.ts";
+import { guardRequests, type HttpResponder } from "./guarded-requests.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes. */
@@ -26,13 +26,13 @@ export interface HttpServers {
 }
 
 /** Makes a server that is handed its connections look after its timeouts: Node begins with that when a server listens. */
-export function watchDeadlines(server: HttpServer): void {
+export function enableTimeoutChecks(server: HttpServer): void {
   server.emit("listening");
 }
 
 /** Plain HTTP as Go's server takes it: connections may idle for as long as they like, and lines may end in LF alone. */
-export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: SocketAccounts): HttpServers {
-  const handler = guardRequests(guard, answer);
+export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts?: SocketAccounts): HttpServers {
+  const handler = guardRequests(guard, respond);
   const http1 = createServer(
     {
       headersTimeout: HEADERS_TIMEOUT_MS,
@@ -43,12 +43,12 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
       // Whoever offers HTTP/2 instead is answered in HTTP/1.1, as Go does.
       shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
     },
-    oneAtATime(withHalfClose(handler)),
+    serializeRequests(withHalfClose(handler)),
   );
   // Else Node ends a connection with its input, whatever the socket allows.
   Object.assign(http1, { httpAllowHalfOpen: true });
   http1.maxHeadersCount = MAX_HEADERS;
-  watchDeadlines(http1);
+  enableTimeoutChecks(http1);
   http1.prependListener("connection", paceInput);
   // Without a listener Node's parser reads past the stream, and so past its pace.
   http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
@@ -69,7 +69,7 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
  * A GET is answered after its client has closed the sending side, as `nc` does in a probe. For any other request that is a hang-up,
  * as in etcd: the call is cancelled.
  */
-function withHalfClose(handler: RequestListener): AnswerInTurn {
+function withHalfClose(handler: RequestListener): SerialRequestHandler {
   return (request, response, hasNext) => {
     const { socket, method } = request;
     if (method !== "GET" && socket.readableEnded) return void socket.destroy();
@@ -86,10 +86,10 @@ function countBuffers(server: HttpServer, accounts: SocketAccounts): void {
   server.on("request", (request, response) => {
     const { socket } = request;
     // By itself: the end of the request before it clears the socket's count.
-    const head = accounts.openCall(socket);
-    head.keep(headBytes(request) + UNARY_CALL_BYTES);
+    const headerAccount = accounts.openCall(socket);
+    headerAccount.keep(estimateHeaderBytes(request) + UNARY_CALL_BYTES);
     response.once("close", () => {
-      head.close();
+      headerAccount.close();
       accounts.onParsed(socket, Infinity);
     });
   });

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { plainBytes } from "../base/bytes.ts";
-import { giveBack } from "../base/lent-buffer.ts";
+import { releaseBuffer } from "../base/lent-buffer.ts";
 import { Connection, type ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
 import type { Streams } from "../http2/streams.ts";
@@ -14,20 +14,20 @@ import { eventLoop } from "../timers/event-loop.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** The most requests, or parts of requests, that one connection may process in one event-loop iteration. */
-const MAX_EVENTS_A_TURN = 64;
+const MAX_EVENTS_PER_ITERATION = 64;
 /**
  * How long a ping's ACK may wait, so that it can share a write with a response. grpc-go pings after every response to
  * size its windows, and immediate ACKs would make up half of all writes.
  */
-export const PING_PATIENCE_MS = 20;
+export const PING_ACK_DELAY_MS = 20;
 /** How long a client has to disconnect after its last response. Closing immediately could discard its unread data. */
-const GOODBYE_MS = 1000;
+const LINGER_MS = 1000;
 /** How long a client has to read that last response. */
-const LAST_ANSWER_MS = 30_000;
+const LAST_RESPONSE_TIMEOUT_MS = 30_000;
 
 const scheduler = new InputScheduler(eventLoop);
 
-export interface SessionParts<Owner> {
+export interface Http2SessionOptions<Owner> {
   readonly socket: Socket;
   readonly limits: ConnectionLimits;
   readonly events: RequestEvents<Owner>;
@@ -47,17 +47,17 @@ export class Http2Session<Owner> implements InputOwner {
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
-  #isFlushComing = false;
-  #isLateFlushComing = false;
+  #isFlushScheduled = false;
+  #isDelayedFlushScheduled = false;
   /** Whether input remains that `advance` has not processed. */
-  #isBehind = false;
+  #hasPendingInput = false;
   /** Whether the connection is queued behind other connections to process its input. */
   #isWaiting = false;
   #isEnding = false;
 
   readonly #guarded: (task: () => void) => void;
 
-  constructor({ socket, limits, events, guarded, accounts }: SessionParts<Owner>) {
+  constructor({ socket, limits, events, guarded, accounts }: Http2SessionOptions<Owner>) {
     this.socket = socket;
     this.#guarded = guarded;
     this.#connection = new Connection(limits, events);
@@ -88,16 +88,16 @@ export class Http2Session<Owner> implements InputOwner {
 
   /** Call this after writing to `streams`. The output is sent at the end of this event-loop iteration. */
   flushSoon(): void {
-    if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#count();
-    if (this.#isFlushComing) return;
-    this.#isFlushComing = true;
+    if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#updateAccount();
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     setImmediate(flush, this);
   }
 
   /** Called once a second. */
   tick(): void {
     this.#connection.tick();
-    if (this.#connection.hasOutput || this.#connection.isOver) this.flushSoon();
+    if (this.#connection.hasOutput || this.#connection.isFinished) this.flushSoon();
   }
 
   /** Lets running requests finish and accepts no new ones. */
@@ -108,7 +108,7 @@ export class Http2Session<Owner> implements InputOwner {
 
   /** Sends the pending output. Called at the end of the event-loop iteration. */
   flushNow(): void {
-    this.#isFlushComing = false;
+    this.#isFlushScheduled = false;
     this.#guarded(this.#flush);
   }
 
@@ -124,21 +124,21 @@ export class Http2Session<Owner> implements InputOwner {
     if (!this.socket.destroyed && !this.#isEnding) this.#guarded(() => this.#advance(true));
   }
 
-  #advance(isItsTurn = false): void {
+  #advance(isScheduled = false): void {
     const nowMs = performance.now();
-    if (!this.#isWaiting && !isItsTurn && !scheduler.hasTime(nowMs)) {
+    if (!this.#isWaiting && !isScheduled && !scheduler.hasTime(nowMs)) {
       this.#isWaiting = true;
       scheduler.wait(this);
     }
     const isStopped = this.#isWaiting;
-    const isBehind = isStopped || this.#readShare(nowMs);
-    this.#count();
-    if (isBehind !== this.#isBehind) {
-      this.#isBehind = isBehind;
-      if (isBehind) this.socket.pause();
+    const hasPendingInput = isStopped || this.#readShare(nowMs);
+    this.#updateAccount();
+    if (hasPendingInput !== this.#hasPendingInput) {
+      this.#hasPendingInput = hasPendingInput;
+      if (hasPendingInput) this.socket.pause();
       else this.socket.resume();
     }
-    if ((isBehind && !isStopped) || this.#connection.isOver) this.flushSoon();
+    if ((hasPendingInput && !isStopped) || this.#connection.isFinished) this.flushSoon();
     else if (this.#connection.canOutputWait) this.#flushLater();
     else if (this.#connection.hasOutput) this.flushSoon();
   }
@@ -146,7 +146,7 @@ export class Http2Session<Owner> implements InputOwner {
   /** Processes this connection's share of input for one event-loop iteration. Returns true if input remains. */
   #readShare(startMs: number): boolean {
     this.isExpensive = false;
-    for (let events = 0; events < MAX_EVENTS_A_TURN && !this.isExpensive; events++) {
+    for (let events = 0; events < MAX_EVENTS_PER_ITERATION && !this.isExpensive; events++) {
       if (!this.#connection.advance(startMs, 1)) return false;
       this.isExpensive = performance.now() - startMs >= CONNECTION_INPUT_MS;
     }
@@ -158,46 +158,47 @@ export class Http2Session<Owner> implements InputOwner {
    * because that would cost as much as it saves.
    */
   #flushLater(): void {
-    if (this.#isLateFlushComing) return;
-    this.#isLateFlushComing = true;
-    after(PING_PATIENCE_MS, this.#flushWhatWaits, { keepsAlive: false });
+    if (this.#isDelayedFlushScheduled) return;
+    this.#isDelayedFlushScheduled = true;
+    after(PING_ACK_DELAY_MS, this.#onFlushTimer, { keepsAlive: false });
   }
 
-  readonly #flushWhatWaits = (): void => {
-    this.#isLateFlushComing = false;
+  readonly #onFlushTimer = (): void => {
+    this.#isDelayedFlushScheduled = false;
     if (this.#connection.hasOutput) this.flushSoon();
   };
 
   readonly #flush = (): void => {
     if (this.socket.destroyed || this.#isEnding) return;
-    if (this.#connection.isOver) {
+    if (this.#connection.isFinished) {
       this.#end();
       return;
     }
     if (this.socket.writableNeedDrain) return;
-    this.#count();
+    this.#updateAccount();
     this.#write();
-    this.#count();
+    this.#updateAccount();
     if (this.#connection.hasOutput) this.flushSoon();
-    if (this.#isBehind) this.#advance();
+    if (this.#hasPendingInput) this.#advance();
   };
 
   /**
    * Updates the connection's memory account. The unsent bytes in a full socket may be the end of a large response, and
    * they keep all of that response in memory.
    */
-  #count(): void {
+  #updateAccount(): void {
     const { socket } = this;
     const inSocket = socket.writableNeedDrain ? Math.max(this.#account.unsentBytes, socket.writableLength) : 0;
     this.#account.setBuffered(Math.max(inSocket, this.streams.sender.heldBytes), this.#connection.unparsedBytes);
   }
 
   #write(): void {
-    const parts = this.#connection.take();
-    const spent = this.streams.sender.takeSpent();
+    const parts = this.#connection.takeOutput();
+    const pooledBuffers = this.streams.sender.takeSentPooledBuffers();
     if (parts.length > 1) this.socket.cork();
     let left = parts.length;
-    for (const part of parts) this.socket.write(part, --left === 0 && spent ? givingBack(spent) : undefined);
+    for (const part of parts)
+      this.socket.write(part, --left === 0 && pooledBuffers ? releaseAfterWrite(pooledBuffers) : undefined);
     if (parts.length > 1) this.socket.uncork();
   }
 
@@ -206,21 +207,21 @@ export class Http2Session<Owner> implements InputOwner {
     this.#isEnding = true;
     while (this.#connection.hasOutput) this.#write();
     const { socket } = this;
-    const hangUp = (): void => void socket.destroy();
-    const patience = after(LAST_ANSWER_MS, hangUp, { keepsAlive: false });
-    socket.once("close", () => patience.cancel());
-    socket.end(() => after(GOODBYE_MS, hangUp, { keepsAlive: false }));
+    const destroySocket = (): void => void socket.destroy();
+    const timeout = after(LAST_RESPONSE_TIMEOUT_MS, destroySocket, { keepsAlive: false });
+    socket.once("close", () => timeout.cancel());
+    socket.end(() => after(LINGER_MS, destroySocket, { keepsAlive: false }));
     socket.resume();
   }
 
   #close(): void {
-    if (!this.#connection.isOver) this.#connection.close();
-    this.#tellMore();
+    if (!this.#connection.isFinished) this.#connection.close();
+    this.#cancelRemainingRequests();
   }
 
   /** Notifies the requests of a closed connection, a portion in each event-loop iteration. */
-  #tellMore(): void {
-    if (this.#connection.tellMore()) setImmediate(() => this.#guarded(() => this.#tellMore()));
+  #cancelRemainingRequests(): void {
+    if (this.#connection.cancelNextBatch()) setImmediate(() => this.#guarded(() => this.#cancelRemainingRequests()));
   }
 }
 
@@ -228,9 +229,9 @@ export class Http2Session<Owner> implements InputOwner {
  * The callback of the last write that references pooled buffers: it returns them to the pool. After a failed write they
  * are not returned, because they may still be in use.
  */
-function givingBack(spent: readonly Uint8Array[]): (error?: Error | null) => void {
+function releaseAfterWrite(pooledBuffers: readonly Uint8Array[]): (error?: Error | null) => void {
   return (error) => {
-    if (!error) for (const bytes of spent) giveBack(bytes);
+    if (!error) for (const bytes of pooledBuffers) releaseBuffer(bytes);
   };
 }
 

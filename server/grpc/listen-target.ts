@@ -17,7 +17,7 @@ export function listenTarget(
  * What `listen` is given for a target. An IPv4 address is bound here: `listen` would look it up first, and
  * compile its pattern for IPv6 addresses, which takes 12 ms of a start. A Node other than the pinned one may lack `BoundSocket`.
  */
-export function boundTo(target: ListenTarget): ListenTarget | BoundSocket {
+export function bindIfIpv4(target: ListenTarget): ListenTarget | BoundSocket {
   if (!("host" in target && net.isIPv4(target.host) && "BoundSocket" in net)) return target;
   try {
     return new net.BoundSocket(target);

@@ -4,89 +4,89 @@ import { Code, RpcError } from "../rpc/status.ts";
 /** One byte that says whether the message is compressed, and four for its length. */
 export const PREFIX_BYTES = 5;
 /** Shorter parts are copied: as views they would keep all that came with them. */
-const VIEW_BYTES_MIN = 4096;
+const MIN_VIEW_BYTES = 4096;
 /** What is copied is gathered: a part of one byte in memory of its own takes a hundred times as much. */
-const MAX_GATHERED_BYTES = 64 * 1024;
+const MAX_COPY_BUFFER_BYTES = 64 * 1024;
 
 /** Puts the messages of a call together again, however its data is cut. */
 export class MessageReader {
   readonly #maxBytes: number;
   readonly #parts: Uint8Array[] = [];
-  #held = 0;
+  #heldBytes = 0;
   /** Bytes that are free behind the last part. */
-  #room = 0;
+  #spareBytes = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
   /** Whether a message has begun that is not whole. */
-  get isWithin(): boolean {
-    return this.#held > 0;
+  get hasPartialMessage(): boolean {
+    return this.#heldBytes > 0;
   }
 
   /** Hands over each message that is whole now. Throws an `RpcError` for one that is too long, before it has come. */
   read(data: Uint8Array, onMessage: (message: Uint8Array, isCompressed: boolean) => void): void {
     let bytes = data;
-    if (this.#held > 0) {
+    if (this.#heldBytes > 0) {
       this.#hold(data);
       const needed = this.#neededBytes();
-      if (this.#held < needed) return;
+      if (this.#heldBytes < needed) return;
       bytes = concatBytes(this.#parts);
       this.#parts.length = 0;
-      this.#held = 0;
-      this.#room = 0;
+      this.#heldBytes = 0;
+      this.#spareBytes = 0;
     }
-    let at = 0;
-    while (bytes.length - at >= PREFIX_BYTES) {
-      const end = at + PREFIX_BYTES + this.#lengthAt(bytes, at);
+    let offset = 0;
+    while (bytes.length - offset >= PREFIX_BYTES) {
+      const end = offset + PREFIX_BYTES + this.#lengthAt(bytes, offset);
       if (end > bytes.length) break;
-      onMessage(bytes.subarray(at + PREFIX_BYTES, end), bytes[at] !== 0);
-      at = end;
+      onMessage(bytes.subarray(offset + PREFIX_BYTES, end), bytes[offset] !== 0);
+      offset = end;
     }
-    if (at === bytes.length) return;
-    this.#hold(bytes.subarray(at));
+    if (offset === bytes.length) return;
+    this.#hold(bytes.subarray(offset));
   }
 
   #hold(part: Uint8Array): void {
-    if (part.length < VIEW_BYTES_MIN) this.#gather(part);
+    if (part.length < MIN_VIEW_BYTES) this.#appendCopy(part);
     else {
       this.#parts.push(part);
-      this.#room = 0;
+      this.#spareBytes = 0;
     }
-    this.#held += part.length;
+    this.#heldBytes += part.length;
   }
 
   /** Copies a part behind the last one, or into new memory: as much again as is held, since more of its kind may come. */
-  #gather(part: Uint8Array): void {
+  #appendCopy(part: Uint8Array): void {
     const last = this.#parts.at(-1);
-    if (last && part.length <= this.#room) {
+    if (last && part.length <= this.#spareBytes) {
       const longer = new Uint8Array(last.buffer, last.byteOffset, last.length + part.length);
       longer.set(part, last.length);
       this.#parts[this.#parts.length - 1] = longer;
-      this.#room -= part.length;
+      this.#spareBytes -= part.length;
       return;
     }
-    const memory = new Uint8Array(Math.max(part.length, Math.min(this.#held, MAX_GATHERED_BYTES)));
+    const memory = new Uint8Array(Math.max(part.length, Math.min(this.#heldBytes, MAX_COPY_BUFFER_BYTES)));
     memory.set(part);
     this.#parts.push(memory.subarray(0, part.length));
-    this.#room = memory.length - part.length;
+    this.#spareBytes = memory.length - part.length;
   }
 
   /** Bytes that the message under way takes, as far as that is known. */
   #neededBytes(): number {
     const [first] = this.#parts;
     if (first && first.length >= PREFIX_BYTES) return PREFIX_BYTES + this.#lengthAt(first, 0);
-    if (this.#held < PREFIX_BYTES) return PREFIX_BYTES;
+    if (this.#heldBytes < PREFIX_BYTES) return PREFIX_BYTES;
     const whole = concatBytes(this.#parts);
     this.#parts.splice(0, this.#parts.length, whole);
-    this.#room = 0;
+    this.#spareBytes = 0;
     return PREFIX_BYTES + this.#lengthAt(whole, 0);
   }
 
-  #lengthAt(bytes: Uint8Array, at: number): number {
-    const high = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-    const length = high * 0x1_0000 + (((bytes[at + 3] ?? 0) << 8) | (bytes[at + 4] ?? 0));
+  #lengthAt(bytes: Uint8Array, offset: number): number {
+    const high = ((bytes[offset + 1] ?? 0) << 8) | (bytes[offset + 2] ?? 0);
+    const length = high * 0x1_0000 + (((bytes[offset + 3] ?? 0) << 8) | (bytes[offset + 4] ?? 0));
     if (length <= this.#maxBytes) return length;
     const text = `grpc: received message larger than max (${String(length)} vs. ${String(this.#maxBytes)})`;
     throw new RpcError(Code.RESOURCE_EXHAUSTED, text);
@@ -97,7 +97,7 @@ export class MessageReader {
 const smallPrefixes = Array.from<Uint8Array | undefined>({ length: 1024 });
 
 /** What stands before a message of so many bytes. It may not be changed. */
-export function prefixOf(length: number): Uint8Array {
+export function messagePrefix(length: number): Uint8Array {
   return length < smallPrefixes.length ? (smallPrefixes[length] ??= newPrefix(length)) : newPrefix(length);
 }
 
@@ -111,7 +111,7 @@ function newPrefix(length: number): Uint8Array {
 }
 
 /** The message, if these bytes are one whole uncompressed message and nothing else. */
-export function onlyMessage(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined {
+export function extractSingleMessage(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined {
   const length = bytes.length - PREFIX_BYTES;
   if (length < 0 || length > maxBytes || bytes[0] !== 0) return undefined;
   const isWhole =

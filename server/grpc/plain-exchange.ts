@@ -11,7 +11,7 @@ import type { HandledSession, HandledStream, RequestHandler } from "./request-ha
 /** Bytes of an answer that may wait for the client before whoever writes it is told to wait. */
 const MAX_WAITING_BYTES = 64 * 1024;
 /** What belongs to a connection of HTTP/1.1 and means nothing in HTTP/2 (RFC 9113, section 8.2.2). */
-const OF_CONNECTIONS = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
+const CONNECTION_HEADERS = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
 
 type HeaderValue = string | number | readonly string[];
 
@@ -46,7 +46,7 @@ export class PlainExchange implements RequestHandler {
   }
 
   onSent(): void {
-    if (this.#stream.isAnswerOver) this.#memory.close();
+    if (this.#stream.isResponseEnded) this.#memory.close();
     this.#response.onSent();
   }
 }
@@ -62,7 +62,7 @@ class PlainRequest extends Readable {
   readonly #session: HandledSession;
   readonly #stream: HandledStream;
   readonly #memory: CallAccount;
-  #unread = 0;
+  #unreadBytes = 0;
 
   constructor(session: HandledSession, stream: HandledStream, headers: RequestHeaders, memory: CallAccount) {
     super();
@@ -72,12 +72,12 @@ class PlainRequest extends Readable {
     this.socket = session.socket;
     this.method = headers.get(":method") ?? "GET";
     this.url = headers.get(":path") ?? "/";
-    this.headers = headersOf(headers);
+    this.headers = toHttp1Headers(headers);
     this.rawHeaders = headers.fields.flatMap(({ name, value }) => [name, value]);
   }
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
-    this.#unread += bytes.length;
+    this.#unreadBytes += bytes.length;
     this.#memory.keep(bytes.length);
     if (bytes.length > 0) this.push(bytes);
     if (isEnd) this.push(null);
@@ -85,16 +85,16 @@ class PlainRequest extends Readable {
 
   /** The body has been read as far as it came: the client may send more. */
   override _read(): void {
-    if (this.#unread === 0) return;
-    this.#session.streams.consumed(this.#stream, this.#unread);
+    if (this.#unreadBytes === 0) return;
+    this.#session.streams.markConsumed(this.#stream, this.#unreadBytes);
     this.#session.flushSoon();
-    this.#memory.keep(-this.#unread);
-    this.#unread = 0;
+    this.#memory.keep(-this.#unreadBytes);
+    this.#unreadBytes = 0;
   }
 }
 
 /** Names of HTTP/2 are those of HTTP/1.1 in lower case; several fields of one name are joined. */
-function headersOf({ fields }: RequestHeaders): IncomingHttpHeaders {
+function toHttp1Headers({ fields }: RequestHeaders): IncomingHttpHeaders {
   const headers: Record<string, string> = Object.create(null) as Record<string, string>;
   for (const { name, value } of fields) {
     if (name === ":authority") headers["host"] = value;
@@ -115,7 +115,7 @@ class PlainResponse extends Writable {
   readonly #hasNoBody: boolean;
   readonly #headers = new Map<string, HeaderValue>();
   /** Takes the next part, once the client has taken enough of the last one. */
-  #goOn: (() => void) | undefined;
+  #pendingWriteCallback: (() => void) | undefined;
 
   constructor(session: HandledSession, stream: HandledStream, hasNoBody: boolean) {
     super({ decodeStrings: true });
@@ -145,9 +145,9 @@ class PlainResponse extends Writable {
   }
 
   onSent(): void {
-    const goOn = this.#goOn;
-    this.#goOn = undefined;
-    goOn?.();
+    const callback = this.#pendingWriteCallback;
+    this.#pendingWriteCallback = undefined;
+    callback?.();
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
@@ -155,7 +155,7 @@ class PlainResponse extends Writable {
     if (!this.#hasNoBody) this.#session.streams.send(this.#stream, chunk);
     this.#session.flushSoon();
     if (this.#stream.waitingBytes < MAX_WAITING_BYTES) done();
-    else this.#goOn = done;
+    else this.#pendingWriteCallback = done;
   }
 
   override _final(done: () => void): void {
@@ -177,9 +177,9 @@ class PlainResponse extends Writable {
     const fields: HeaderField[] = [headerField(":status", String(this.statusCode))];
     if (!this.#headers.has("date")) fields.push(headerField("date", new Date().toUTCString()));
     for (const [name, value] of this.#headers) {
-      if (OF_CONNECTIONS.has(name)) continue;
-      for (const one of Array.isArray(value) ? (value as readonly string[]) : [String(value)])
-        fields.push(headerField(name, one));
+      if (CONNECTION_HEADERS.has(name)) continue;
+      for (const item of Array.isArray(value) ? (value as readonly string[]) : [String(value)])
+        fields.push(headerField(name, item));
     }
     this.#session.streams.respond(this.#stream, fields);
   }

@@ -15,16 +15,16 @@ export interface MessageEvents {
 }
 
 /** Messages from this size on may take a while to decode, and have turns of their own. */
-export const LARGE_BYTES = 64 * 1024;
+export const LARGE_MESSAGE_BYTES = 64 * 1024;
 
 /** Bytes of messages that have had to wait and are handed over in one turn. */
 const SLICE_BYTES = 8 * 1024;
 
 /** What a message takes besides its bytes while it waits. */
-export const MESSAGE_BYTES = 256;
+export const MESSAGE_OVERHEAD_BYTES = 256;
 
 /** And each step that waits in their order: a frame of one byte makes one. */
-const STEP_BYTES = 512;
+const STEP_OVERHEAD_BYTES = 512;
 
 /** Splits a call's body into messages, and decompresses those that are compressed. */
 export class RequestMessages {
@@ -33,12 +33,12 @@ export class RequestMessages {
   readonly #events: MessageEvents;
   readonly #reader: MessageReader;
   /** What is told in its order while something has to wait; undefined: everything is told at once, within its connection's share. */
-  #order: Promise<void> | undefined;
+  #pendingSteps: Promise<void> | undefined;
   #sliceBytes = 0;
   #hasEnded = false;
   #stopWaiting: (() => void) | undefined;
   /** What comes after an error cannot be told apart into messages. */
-  #isBroken = false;
+  #hasFramingError = false;
 
   /** `encoding`: the header `grpc-encoding`. */
   constructor(encoding: string | undefined, maxBytes: number, events: MessageEvents) {
@@ -49,21 +49,21 @@ export class RequestMessages {
   }
 
   /** Takes the next part of the body; `onTaken` runs once all that is whole now has been handed over. */
-  push(bytes: Uint8Array, isEnd: boolean, onTaken: () => void): void {
-    if (this.#isBroken) return;
+  push(bytes: Uint8Array, isEnd: boolean, onDelivered: () => void): void {
+    if (this.#hasFramingError) return;
     this.#events.memory.keep(bytes.length);
     try {
       this.#reader.read(bytes, this.#onMessage);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
-      this.#isBroken = true;
-      this.#tell(() => this.#end(error));
+      this.#hasFramingError = true;
+      this.#runInOrder(() => this.#end(error));
       return;
     }
-    this.#tell(onTaken);
+    this.#runInOrder(onDelivered);
     if (!isEnd) return;
-    const cut = this.#reader.isWithin ? new RpcError(Code.INTERNAL, "unexpected EOF") : undefined;
-    this.#tell(() => this.#end(cut));
+    const truncationError = this.#reader.hasPartialMessage ? new RpcError(Code.INTERNAL, "unexpected EOF") : undefined;
+    this.#runInOrder(() => this.#end(truncationError));
   }
 
   /** The call is over. Nobody counts its messages any more, so they must not stay to wait for their turns. */
@@ -72,7 +72,7 @@ export class RequestMessages {
     this.#stopWaiting?.();
   }
 
-  #turn(): Promise<void> {
+  #waitForTimeSlice(): Promise<void> {
     this.#sliceBytes = 0;
     return new Promise((resolve) => {
       this.#stopWaiting = resolve;
@@ -81,26 +81,26 @@ export class RequestMessages {
   }
 
   readonly #onMessage = (message: Uint8Array, isCompressed: boolean): void => {
-    this.#events.memory.keep(MESSAGE_BYTES);
-    if (!this.#order && !isCompressed && message.length < LARGE_BYTES) {
-      this.#handOver(message, message.length);
+    this.#events.memory.keep(MESSAGE_OVERHEAD_BYTES);
+    if (!this.#pendingSteps && !isCompressed && message.length < LARGE_MESSAGE_BYTES) {
+      this.#deliver(message, message.length);
       return;
     }
     // One after the other: small messages may become large ones.
-    this.#tellLater(async () => {
+    this.#enqueueStep(async () => {
       const result = isCompressed ? await this.#decompress(message) : message;
       if (result instanceof RpcError) {
         this.#end(result);
         return;
       }
       this.#sliceBytes += PREFIX_BYTES + (result?.length ?? 0);
-      if (this.#sliceBytes >= SLICE_BYTES && !this.#hasEnded) await this.#turn();
-      if (result && !this.#hasEnded) this.#handOver(result, message.length);
+      if (this.#sliceBytes >= SLICE_BYTES && !this.#hasEnded) await this.#waitForTimeSlice();
+      if (result && !this.#hasEnded) this.#deliver(result, message.length);
     });
   };
 
-  #handOver(message: Uint8Array, wireBytes: number): void {
-    this.#events.memory.keep(-(PREFIX_BYTES + wireBytes + MESSAGE_BYTES));
+  #deliver(message: Uint8Array, wireBytes: number): void {
+    this.#events.memory.keep(-(PREFIX_BYTES + wireBytes + MESSAGE_OVERHEAD_BYTES));
     this.#events.onMessage(message);
   }
 
@@ -114,10 +114,10 @@ export class RequestMessages {
       return new RpcError(Code.UNIMPLEMENTED, text);
     }
     if (this.#hasEnded) return undefined;
-    const givingUp = new AbortController();
-    this.#stopWaiting = () => givingUp.abort();
+    const abortController = new AbortController();
+    this.#stopWaiting = () => abortController.abort();
     try {
-      return await decompress(message, this.#maxBytes, givingUp.signal);
+      return await decompress(message, this.#maxBytes, abortController.signal);
     } catch (error) {
       const code = error instanceof RangeError ? Code.RESOURCE_EXHAUSTED : Code.INTERNAL;
       return new RpcError(code, `grpc: failed to decompress the message: ${messageOf(error)}`, { cause: error });
@@ -130,18 +130,18 @@ export class RequestMessages {
     this.#events.onEnd(error);
   }
 
-  #tell(tell: () => void): void {
-    if (this.#order) this.#tellLater(tell);
-    else tell();
+  #runInOrder(step: () => void): void {
+    if (this.#pendingSteps) this.#enqueueStep(step);
+    else step();
   }
 
-  #tellLater(tell: () => void | Promise<void>): void {
-    this.#events.memory.keep(STEP_BYTES);
-    const order = (this.#order ?? Promise.resolve()).then(async () => {
-      this.#events.memory.keep(-STEP_BYTES);
-      await tell();
-      if (this.#order === order) this.#order = undefined;
+  #enqueueStep(step: () => void | Promise<void>): void {
+    this.#events.memory.keep(STEP_OVERHEAD_BYTES);
+    const steps = (this.#pendingSteps ?? Promise.resolve()).then(async () => {
+      this.#events.memory.keep(-STEP_OVERHEAD_BYTES);
+      await step();
+      if (this.#pendingSteps === steps) this.#pendingSteps = undefined;
     });
-    this.#order = order;
+    this.#pendingSteps = steps;
   }
 }

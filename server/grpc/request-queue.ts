@@ -1,10 +1,10 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { Fifo } from "../base/fifo.ts";
 
 /** Requests that may wait for their handler before the client is slowed down. */
 const MAX_WAITING = 64;
 /** Requests that a handler is given in one turn of the event loop: a frame may hold thousands of small ones. */
-const MAX_A_TURN = 64;
+const MAX_PER_ITERATION = 64;
 
 /** What a queue needs of its source to hold it back. */
 export interface Pausable {
@@ -43,7 +43,7 @@ export class RequestQueue<T extends object> implements AsyncIterable<T> {
   }
 
   async *[Symbol.asyncIterator](): AsyncIterator<T> {
-    let left = MAX_A_TURN;
+    let left = MAX_PER_ITERATION;
     for (;;) {
       const next = this.#waiting.take();
       if (next !== undefined) {
@@ -51,14 +51,14 @@ export class RequestQueue<T extends object> implements AsyncIterable<T> {
         yield next;
         this.#source.onRead?.();
         if (--left > 0) continue;
-        await nextTurn();
+        await nextIteration();
       } else {
         if (this.#ended) return;
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
       }
-      left = MAX_A_TURN;
+      left = MAX_PER_ITERATION;
     }
   }
 

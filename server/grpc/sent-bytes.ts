@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { socketBeneath } from "./socket-beneath.ts";
+import { underlyingSocket } from "./socket-beneath.ts";
 
 interface WithHandle {
   readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
@@ -7,6 +7,6 @@ interface WithHandle {
 
 /** The bytes that the kernel has accepted. A socket's public counters advance only when a whole write is done. */
 export function sentBytes(socket: Socket): number {
-  const { _handle: handle } = socketBeneath(socket) as WithHandle;
+  const { _handle: handle } = underlyingSocket(socket) as WithHandle;
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
 }

@@ -1,19 +1,19 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ClientGuard } from "../ports/client-guard.ts";
-import { guardSocket, remoteOf } from "../ports/guard-socket.ts";
+import { guardSocket, formatRemoteAddress } from "../ports/guard-socket.ts";
 import { HANDSHAKES, SHORT_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { eventLoop } from "../timers/event-loop.ts";
-import type { ConnectionShare } from "./connection-share.ts";
-import { firstBytes, HUNG_UP } from "./first-bytes.ts";
-import { boundTo, type ListenTarget } from "./listen-target.ts";
+import type { ConnectionLimiter } from "./connection-share.ts";
+import { peekFirstBytes, TLS_CLOSED_MESSAGE } from "./first-bytes.ts";
+import { bindIfIpv4, type ListenTarget } from "./listen-target.ts";
 import { TLS_BYTES } from "../memory/limits.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
-import { socketBeneath } from "./socket-beneath.ts";
+import { underlyingSocket } from "./socket-beneath.ts";
 
 const BACKLOG = 4096;
-const HTTP2_BEGINNING = "PRI";
+const HTTP2_PREFACE_START = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE = 0x16;
 /** A byte of an unfinished handshake is in memory so many times, as measured: in our buffers and in OpenSSL's. */
@@ -22,9 +22,9 @@ const HANDSHAKE_COPIES = 4;
 /** The listening side of TLS. */
 export interface ListenerTls {
   /** Begins a handshake whose later input, of so many bytes, waits for `turn`. The result emits "secure" when it is done. */
-  accept(plain: Socket, protocols: readonly string[], turn: (bytes: number) => Promise<void>): TLSSocket;
+  accept(plain: Socket, protocols: readonly string[], waitForTimeSlice: (bytes: number) => Promise<void>): TLSSocket;
   /** Why whoever has shown its certificate is refused after all; undefined: welcome. */
-  readonly refusalOf: (socket: TLSSocket) => Promise<string | undefined>;
+  readonly verifyPeer: (socket: TLSSocket) => Promise<string | undefined>;
 }
 
 /** Where a connection goes once its first bytes are known. They are put back before the hand-over. */
@@ -32,7 +32,7 @@ export interface Protocols {
   /** Each connection is work of its own, with all that it brings with it. */
   readonly guard: ClientGuard;
   /** Without it there is no limit. */
-  readonly share?: ConnectionShare | undefined;
+  readonly limiter?: ConnectionLimiter | undefined;
   /** Count what a connection holds until it is handed over. Without them there is no limit. */
   readonly accounts?: SocketAccounts | undefined;
   readonly http1: (socket: Socket) => void;
@@ -57,11 +57,11 @@ export class SharedListener {
 
   constructor(protocols: Protocols, tls: ListenerTls | undefined, { alsoPlain = false }: ListenerOptions = {}) {
     this.#server = createServer({ noDelay: true }, (socket) => {
-      if (protocols.share?.take(socket) === false) return void socket.destroy();
+      if (protocols.limiter?.admit(socket) === false) return void socket.destroy();
       this.#track(socket);
       protocols.accounts?.countOpen(socket);
       if (!tls) guardSocket(protocols.guard, socket, () => this.#serve(socket, protocols, tls));
-      else guardSocket(protocols.guard, socket, () => this.#secure(socket, protocols, tls, alsoPlain));
+      else guardSocket(protocols.guard, socket, () => this.#serveTls(socket, protocols, tls, alsoPlain));
     });
   }
 
@@ -69,7 +69,7 @@ export class SharedListener {
   async listen(target: ListenTarget): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen(boundTo(target), BACKLOG, () => {
+      this.#server.listen(bindIfIpv4(target), BACKLOG, () => {
         this.#server.off("error", reject);
         resolve();
       });
@@ -94,32 +94,35 @@ export class SharedListener {
   }
 
   /** Serves a connection after its handshake; one that begins without, at once, if that is allowed. */
-  async #secure(plain: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
-    const first = await firstBytes(plain).catch(() => undefined);
+  async #serveTls(plain: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
+    const first = await peekFirstBytes(plain).catch(() => undefined);
     if (first === undefined) return void plain.destroy();
     if (alsoPlain && first[0] !== TLS_HANDSHAKE) return this.#serve(plain, protocols, tls);
-    const remote = remoteOf(plain);
+    const remote = formatRemoteAddress(plain);
     const account = protocols.accounts?.of(plain);
     const connection = {
       get isCancelled(): boolean {
         return plain.destroyed;
       },
     };
-    const turn = (bytes: number): Promise<void> => {
+    const waitForTimeSlice = (bytes: number): Promise<void> => {
       account?.add(HANDSHAKE_COPIES * bytes, 0);
       return this.#handshakes.next(connection, plain.remoteAddress);
     };
-    await turn(first.length);
+    await waitForTimeSlice(first.length);
     // Node has gone on reading meanwhile.
     account?.add(TLS_BYTES + HANDSHAKE_COPIES * (plain.readableLength - first.length), 0);
     if (plain.destroyed) return;
-    const socket = tls.accept(plain, ["h2", "http/1.1"], turn);
+    const socket = tls.accept(plain, ["h2", "http/1.1"], waitForTimeSlice);
     this.#track(socket);
-    const onClose = (): void => onError(new Error(HUNG_UP));
+    const onClose = (): void => onError(new Error(TLS_CLOSED_MESSAGE));
     const onError = (error: NodeJS.ErrnoException): void => {
       socket.off("close", onClose).destroy();
       if (!this.#isStopped)
-        protocols.onRejected(error.code === "ECONNRESET" ? new Error(HUNG_UP) : inWords(error), remote);
+        protocols.onRejected(
+          error.code === "ECONNRESET" ? new Error(TLS_CLOSED_MESSAGE) : translateTlsAlert(error),
+          remote,
+        );
     };
     socket.once("error", onError).once("close", onClose);
     socket.once("secure", () => {
@@ -136,17 +139,17 @@ export class SharedListener {
     socket.setNoDelay(true);
     let protocol: "http1" | "http2" | undefined;
     try {
-      protocol = await sniff(socket);
-      const refusal = protocol && socket instanceof TLSSocket ? await tls?.refusalOf(socket) : undefined;
+      protocol = await detectProtocol(socket);
+      const refusal = protocol && socket instanceof TLSSocket ? await tls?.verifyPeer(socket) : undefined;
       if (refusal !== undefined) throw new Error(refusal);
     } catch (error) {
       // Who closes the port hangs up on everybody; that is nobody's failure.
-      if (!this.#isStopped) protocols.onRejected(inWords(error as Error), remoteOf(socket));
+      if (!this.#isStopped) protocols.onRejected(translateTlsAlert(error as Error), formatRemoteAddress(socket));
       socket.destroy();
       return;
     }
     await this.#arrivals.next();
-    protocols.accounts?.release(socketBeneath(socket));
+    protocols.accounts?.release(underlyingSocket(socket));
     if (protocol !== undefined && !socket.destroyed) protocols[protocol](socket);
   }
 
@@ -161,12 +164,13 @@ export class SharedListener {
 }
 
 /** OpenSSL's alerts as etcd says them: an alert is the other side's word on us. */
-function inWords(error: Error): Error {
+function translateTlsAlert(error: Error): Error {
   const code = (error as NodeJS.ErrnoException).code ?? "";
   const alert = /^ERR_SSL_(?:TLSV1|TLSV13|SSLV3|SSL\/TLS|TLS)_ALERT_(.+)$/.exec(code)?.[1];
   if (alert === undefined) return error;
-  const words = alert === "UNKNOWN_CA" ? "unknown certificate authority" : alert.toLowerCase().replaceAll("_", " ");
-  return new Error(`remote error: tls: ${words}`, { cause: error });
+  const description =
+    alert === "UNKNOWN_CA" ? "unknown certificate authority" : alert.toLowerCase().replaceAll("_", " ");
+  return new Error(`remote error: tls: ${description}`, { cause: error });
 }
 
 /**
@@ -174,18 +178,18 @@ function inWords(error: Error): Error {
  * preface begins with `PRI`, which no HTTP/1 method does. Rejects if the connection fails, or if TLS was agreed on and then
  * not used.
  */
-async function sniff(socket: Socket): Promise<"http1" | "http2" | undefined> {
-  const first = await firstBytes(socket, isTelling);
+async function detectProtocol(socket: Socket): Promise<"http1" | "http2" | undefined> {
+  const first = await peekFirstBytes(socket, canDetectProtocol);
   if (first === undefined) return undefined;
-  return isHttp2(first) ? "http2" : "http1";
+  return matchesHttp2Preface(first) ? "http2" : "http1";
 }
 
 /** Some clients send their first byte alone, and `POST` begins as `PRI` does. */
-function isTelling(first: Buffer): boolean {
-  return first.length >= HTTP2_BEGINNING.length || !isHttp2(first);
+function canDetectProtocol(first: Buffer): boolean {
+  return first.length >= HTTP2_PREFACE_START.length || !matchesHttp2Preface(first);
 }
 
 /** Whether it may become the preface of HTTP/2, as far as it goes. */
-function isHttp2(first: Buffer): boolean {
-  return HTTP2_BEGINNING.startsWith(first.toString("latin1", 0, HTTP2_BEGINNING.length));
+function matchesHttp2Preface(first: Buffer): boolean {
+  return HTTP2_PREFACE_START.startsWith(first.toString("latin1", 0, HTTP2_PREFACE_START.length));
 }

@@ -16,7 +16,7 @@ export class SocketAccounts {
   /** The HTTP/1.1 sockets, and how much of their input has been parsed. */
   readonly #parsedBytes = new Map<Socket, number>();
 
-  constructor(memory = new ClientMemory(UNLIMITED, { every, nextTurn: setImmediate })) {
+  constructor(memory = new ClientMemory(UNLIMITED, { every, nextIteration: setImmediate })) {
     this.memory = memory;
   }
 

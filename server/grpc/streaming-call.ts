@@ -2,9 +2,9 @@ import { Fifo } from "../base/fifo.ts";
 import { STREAM_BYTES } from "../memory/limits.ts";
 import { requestBytes, type BoundMethod, type StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
-import { type Calling, GrpcCall } from "./grpc-call.ts";
+import { type IncomingCall, GrpcCall } from "./grpc-call.ts";
 import type { RequestHandler } from "./request-handler.ts";
-import { MESSAGE_BYTES, RequestMessages } from "./request-messages.ts";
+import { MESSAGE_OVERHEAD_BYTES, RequestMessages } from "./request-messages.ts";
 import { RequestQueue } from "./request-queue.ts";
 
 type StreamingMethod = Exclude<BoundMethod, { readonly kind: "unary" }>;
@@ -22,13 +22,13 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   /** It stays counted: a loop over the requests holds on to the last one, and that may be a view on an earlier one's buffer. */
   #largestCost = 0;
   /** Bytes that the client may send again once the requests that wait have been read. */
-  #heldBack = 0;
-  #isHoldingBack = false;
+  #unacknowledgedBytes = 0;
+  #isPaused = false;
   #hasStarted = false;
-  #drained: (() => void)[] = [];
+  #drainWaiters: (() => void)[] = [];
 
-  constructor(calling: Calling, method: StreamingMethod) {
-    super(calling, STREAM_BYTES);
+  constructor(incomingCall: IncomingCall, method: StreamingMethod) {
+    super(incomingCall, STREAM_BYTES);
     this.method = method;
     this.requests = new RequestQueue({
       onRead: () => {
@@ -37,14 +37,14 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
         this.#largestCost = Math.max(bytes, this.#largestCost);
       },
       pause: () => {
-        this.#isHoldingBack = true;
+        this.#isPaused = true;
       },
       resume: () => {
-        this.#isHoldingBack = false;
+        this.#isPaused = false;
         this.#acknowledge();
       },
     });
-    this.#messages = new RequestMessages(this.metadata("grpc-encoding"), calling.caller.options.maxReceiveBytes, {
+    this.#messages = new RequestMessages(this.metadata("grpc-encoding"), incomingCall.caller.options.maxReceiveBytes, {
       memory: this.memory,
       onMessage: (message) => this.#onMessage(message),
       onEnd: (error) => this.#onRequestsEnd(error),
@@ -57,7 +57,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     this.#hasStarted = true;
     this.begin(async () => {
       try {
-        await this.memory.handling(() => this.method.handle(this));
+        await this.memory.runHandler(() => this.method.handle(this));
         this.end({ code: this.isCancelled ? Code.CANCELED : Code.OK, message: "" });
       } catch (error) {
         this.fail(error);
@@ -67,8 +67,8 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
     this.#messages.push(bytes, isEnd, () => {
-      this.#heldBack += bytes.length;
-      if (!this.#isHoldingBack) this.#acknowledge();
+      this.#unacknowledgedBytes += bytes.length;
+      if (!this.#isPaused) this.#acknowledge();
     });
   }
 
@@ -84,42 +84,42 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
 
   override onSent(): void {
     super.onSent();
-    for (const resolve of this.#drained.splice(0)) resolve();
+    for (const resolve of this.#drainWaiters.splice(0)) resolve();
   }
 
   send(message: unknown): boolean {
-    this.answer(message);
+    this.sendResponse(message);
     return this.stream.waitingBytes < MAX_WAITING_BYTES;
   }
 
   async drained(): Promise<void> {
     if (this.isCancelled || this.stream.waitingBytes === 0) return;
-    await new Promise<void>((resolve) => this.#drained.push(resolve));
+    await new Promise<void>((resolve) => this.#drainWaiters.push(resolve));
   }
 
   #onMessage(bytes: Uint8Array): void {
     const request = this.decode(bytes) as object | undefined;
     if (request === undefined) return;
-    const takesMany = this.method.kind === "bidi_streaming";
-    if (!takesMany && this.#hasStarted) return;
-    const cost = requestBytes(this.method, bytes) + MESSAGE_BYTES;
+    const isClientStreaming = this.method.kind === "bidi_streaming";
+    if (!isClientStreaming && this.#hasStarted) return;
+    const cost = requestBytes(this.method, bytes) + MESSAGE_OVERHEAD_BYTES;
     this.#costs.push({ bytes: cost });
     this.memory.keep(cost);
     this.requests.push(request);
-    if (takesMany) return;
+    if (isClientStreaming) return;
     this.requests.end();
     this.#start();
   }
 
   #onRequestsEnd(error: RpcError | undefined): void {
-    if (error || !this.#hasStarted) this.breakOff(error ?? new RpcError(Code.INTERNAL, "EOF"));
+    if (error || !this.#hasStarted) this.cancelWithStatus(error ?? new RpcError(Code.INTERNAL, "EOF"));
     this.requests.end();
   }
 
   #acknowledge(): void {
     const { session } = this.caller;
-    session.streams.consumed(this.stream, this.#heldBack);
+    session.streams.markConsumed(this.stream, this.#unacknowledgedBytes);
     session.flushSoon();
-    this.#heldBack = 0;
+    this.#unacknowledgedBytes = 0;
   }
 }

@@ -1,12 +1,12 @@
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { CallRecord } from "../rpc/call-record.ts";
-import { requestBytes, type BoundMethod, type Decoding } from "../rpc/service.ts";
+import { requestBytes, type BoundMethod, type PendingDecode } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
-import { type Calling, GrpcCall } from "./grpc-call.ts";
-import { onlyMessage } from "./message-reader.ts";
+import { type IncomingCall, GrpcCall } from "./grpc-call.ts";
+import { extractSingleMessage } from "./message-reader.ts";
 import type { RequestHandler } from "./request-handler.ts";
-import { LARGE_BYTES, RequestMessages } from "./request-messages.ts";
+import { LARGE_MESSAGE_BYTES, RequestMessages } from "./request-messages.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
@@ -24,13 +24,13 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #messages: RequestMessages | undefined;
   #hasRequest = false;
 
-  constructor(calling: Calling, method: UnaryMethod) {
-    super(calling, UNARY_CALL_BYTES);
+  constructor(incomingCall: IncomingCall, method: UnaryMethod) {
+    super(incomingCall, UNARY_CALL_BYTES);
     this.method = method;
   }
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
-    const message = this.#messages ? undefined : onlyMessage(bytes, this.caller.options.maxReceiveBytes);
+    const message = this.#messages ? undefined : extractSingleMessage(bytes, this.caller.options.maxReceiveBytes);
     if (message) this.#handle(message);
     else if (!this.#hasRequest) this.#read(bytes, isEnd);
   }
@@ -48,7 +48,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
       },
     });
     this.#messages.push(bytes, isEnd, () => {
-      this.caller.session.streams.consumed(this.stream, bytes.length);
+      this.caller.session.streams.markConsumed(this.stream, bytes.length);
       this.caller.session.flushSoon();
     });
   }
@@ -58,7 +58,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     this.#hasRequest = true;
     this.dropInput();
     const { decodeInSlices } = this.method;
-    if (decodeInSlices && bytes.length >= LARGE_BYTES) return void this.#handleInSlices(bytes, decodeInSlices);
+    if (decodeInSlices && bytes.length >= LARGE_MESSAGE_BYTES) return void this.#handleInSlices(bytes, decodeInSlices);
     const request = this.decode(bytes);
     if (request === undefined) return;
     const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
@@ -67,7 +67,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   }
 
   /** Decodes a large request in time slices. Its decoded size is charged to the client before the first yield. */
-  async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => Decoding): Promise<void> {
+  async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => PendingDecode): Promise<void> {
     this.caller.options.onReceived?.(this.method, bytes.length);
     let step: IteratorResult<undefined, unknown> | undefined;
     try {
@@ -79,7 +79,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
         step = slices.next();
       }
     } catch (error) {
-      return this.refuse(error);
+      return this.failDecoding(error);
     }
     this.#begin(step.value, bytes.length);
   }
@@ -88,20 +88,20 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     this.record = new CallRecord(this.caller.remote);
     this.record.request = request;
     this.record.requestBytes = wireBytes;
-    this.begin(() => this.#answer(request));
+    this.begin(() => this.#runHandler(request));
   }
 
-  async #answer(request: unknown): Promise<void> {
+  async #runHandler(request: unknown): Promise<void> {
     try {
-      const roomToHandle = this.memory.roomToHandle(this.method);
-      if (roomToHandle) await roomToHandle;
+      const handlingBudget = this.memory.reserveForHandler(this.method);
+      if (handlingBudget) await handlingBudget;
       this.memory.beginHandling();
       const handled = this.method.handle(request, this);
       const response: unknown = handled instanceof Promise ? await handled : handled;
       this.memory.endHandling();
-      const roomToEncode = this.memory.roomToEncode(this.method);
-      if (roomToEncode) await roomToEncode;
-      this.answer(response);
+      const encodingBudget = this.memory.reserveForEncoding(this.method);
+      if (encodingBudget) await encodingBudget;
+      this.sendResponse(response);
       this.end(OK);
     } catch (error) {
       this.memory.endHandling();

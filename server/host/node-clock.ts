@@ -19,7 +19,7 @@ export const memberClock: Clock = {
   ...nodeClock,
   after: (delayMs, run) => outsideClientWork(after, delayMs, run),
   every: (periodMs, run) => outsideClientWork(every, periodMs, run),
-  nextTurn: (run) => {
-    outsideClientWork(eventLoop.nextTurn, run);
+  nextIteration: (run) => {
+    outsideClientWork(eventLoop.nextIteration, run);
   },
 };

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import type { Logger } from "../ports/logger.ts";
 
 /** How long the service manager may take to listen. */
-const PATIENCE_MS = 10_000;
+const NOTIFY_TIMEOUT_MS = 10_000;
 
 /**
  * Tells the service manager that this process serves, if it wants to know (`Type=notify` of a systemd unit; sd_notify). Node has
@@ -14,7 +14,7 @@ export async function notifyReady(logger: Logger): Promise<void> {
   // What this process starts from now on must not speak for it.
   delete process.env["NOTIFY_SOCKET"];
   const failure = await new Promise<Error | null>((resolve) => {
-    const options = { env: { NOTIFY_SOCKET, PATH }, timeout: PATIENCE_MS };
+    const options = { env: { NOTIFY_SOCKET, PATH }, timeout: NOTIFY_TIMEOUT_MS };
     execFile("systemd-notify", ["--ready"], options, resolve);
   });
   if (failure === null) logger.info("successfully notified init daemon");

@@ -4,18 +4,18 @@ import type { ClientGuard, ClientWork } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 
 /** Whose work is being done. Node carries it along with promises, timers and callbacks. */
-const current = new AsyncLocalStorage<ClientWork>();
+const currentWork = new AsyncLocalStorage<ClientWork>();
 
 /** Calls a function as nobody's work: for what serves many clients at once, whoever happened to set it off. */
 export const outsideClientWork = AsyncLocalStorage.snapshot();
 
 /** Work is entered from here, and Node puts back what was before: `current.run` copies the context twice, at five times the cost. */
-const nobody = new AsyncResource("ClientWork");
+const rootScope = new AsyncResource("ClientWork");
 
 /** Confines a bug to the client work that hit it. It also attributes uncaught exceptions to that work. */
 export class ProcessGuard implements ClientGuard {
   readonly #logger: Logger;
-  #bugs = 0;
+  #bugCount = 0;
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -23,34 +23,34 @@ export class ProcessGuard implements ClientGuard {
 
   /** How many bugs have been met in the work of clients since the start. */
   get bugs(): number {
-    return this.#bugs;
+    return this.#bugCount;
   }
 
   run(work: ClientWork, task: () => void | Promise<void>): void {
-    nobody.runInAsyncScope(this.#enter, undefined, work, task);
+    rootScope.runInAsyncScope(this.#enter, undefined, work, task);
   }
 
   readonly #enter = (work: ClientWork, task: () => void | Promise<void>): void => {
-    current.enterWith(work);
+    currentWork.enterWith(work);
     try {
-      task()?.catch((error: unknown) => this.#end(work, error));
+      task()?.catch((error: unknown) => this.#failWork(work, error));
     } catch (error) {
-      this.#end(work, error);
+      this.#failWork(work, error);
     }
   };
 
   readonly onBug = (error: unknown): void => {
-    this.#report(error, current.getStore());
+    this.#report(error, currentWork.getStore());
   };
 
   /** Ends the work that an uncaught exception belongs to. False: it is no client's, so the process cannot go on. */
-  endWorkOf(error: unknown): boolean {
-    const work = current.getStore();
-    if (work) this.#end(work, error);
+  failCurrentWork(error: unknown): boolean {
+    const work = currentWork.getStore();
+    if (work) this.#failWork(work, error);
     return work !== undefined;
   }
 
-  #end(work: ClientWork, error: unknown): void {
+  #failWork(work: ClientWork, error: unknown): void {
     this.#report(error, work);
     try {
       work.fail();
@@ -60,7 +60,7 @@ export class ProcessGuard implements ClientGuard {
   }
 
   #report(error: unknown, work: ClientWork | undefined): void {
-    this.#bugs++;
+    this.#bugCount++;
     this.#logger.error("internal error while serving a client; please report this bug", {
       ...(work && { work: work.name }),
       error: messageOf(error),

@@ -18,15 +18,15 @@ export function readSettings(payload: Uint8Array, apply: (setting: number, value
   if (payload.length % ENTRY_BYTES !== 0)
     throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "truncated SETTINGS frame");
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
-  for (let at = 0; at < payload.length; at += ENTRY_BYTES) {
-    const setting = view.getUint16(at);
-    const value = view.getUint32(at + 2);
-    check(setting, value);
+  for (let offset = 0; offset < payload.length; offset += ENTRY_BYTES) {
+    const setting = view.getUint16(offset);
+    const value = view.getUint32(offset + 2);
+    validateSetting(setting, value);
     apply(setting, value);
   }
 }
 
-function check(setting: number, value: number): void {
+function validateSetting(setting: number, value: number): void {
   if (setting === Setting.ENABLE_PUSH && value > 1)
     throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "SETTINGS_ENABLE_PUSH is neither 0 nor 1");
   if (setting === Setting.INITIAL_WINDOW_SIZE && value > MAX_WINDOW_BYTES)

@@ -1,14 +1,14 @@
-import { keptPart } from "../base/slab.ts";
+import { viewOrCopy } from "../base/slab.ts";
 import { equalBytes } from "../base/bytes.ts";
 import { readSettings, Setting, settingsPayload } from "./client-settings.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
-import { FrameAllowance } from "./frame-allowance.ts";
+import { FrameRateLimiter } from "./frame-allowance.ts";
 import { FrameReader } from "./frame-reader.ts";
 import {
   MAX_FRAME_BYTES,
   DEFAULT_WINDOW_BYTES,
   Flag,
-  FRAME_HEAD_BYTES,
+  FRAME_HEADER_BYTES,
   FrameType,
   MAX_WINDOW_BYTES,
   PREFACE,
@@ -18,7 +18,7 @@ import { HeaderBlock } from "./header-block.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
 import { Keepalive } from "./keepalive.ts";
 import { Output } from "./output.ts";
-import { PingJudge } from "./ping-judge.ts";
+import { PingEnforcer } from "./ping-judge.ts";
 import type { RequestEvents } from "./request-events.ts";
 import type { RequestHeaders } from "./request-headers.ts";
 import type { Stream } from "./stream.ts";
@@ -41,23 +41,23 @@ export interface ConnectionLimits {
 const CONNECTION_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Bytes that may wait for a client that does not read, before nothing more is read from it either. */
 const MAX_UNSENT_BYTES = 256 * 1024;
-const HEADER_BYTES_AN_EVENT = 1024;
+const HEADER_BYTES_PER_EVENT = 1024;
 /** What a frame that asks for nothing counts for in a turn: it may name a stream whose id was chosen to be slow to find. */
-const IDLE_FRAME_EVENTS = 1 / 4;
+const OVERHEAD_FRAME_EVENTS = 1 / 4;
 /** Streams whose windows one more frame pays for: a change of all windows touches each stream that is open. */
 const STREAMS_PER_FRAME = 100;
 /** Requests that hear in one turn that their connection is gone. */
-const MAX_GIVEN_UP_AT_ONCE = 64;
+const MAX_CANCELS_PER_ITERATION = 64;
 /** How long a client may take to say its first words (grpc-go's connectionTimeout). */
-const MAX_GREETING_TICKS = 120;
+const MAX_HANDSHAKE_TICKS = 120;
 /** How long a client that is asked to go elsewhere may take to notice (grpc-go waits as long). */
 const DRAIN_TICKS = 5;
 
-const PING_FRAME_BYTES = FRAME_HEAD_BYTES + 8;
+const PING_FRAME_BYTES = FRAME_HEADER_BYTES + 8;
 
-const NOTHING = new Uint8Array(0);
-const KEEPALIVE_MARK = new Uint8Array(8);
-const DRAIN_MARK = Uint8Array.of(0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67);
+const EMPTY = new Uint8Array(0);
+const KEEPALIVE_PING_DATA = new Uint8Array(8);
+const DRAIN_PING_DATA = Uint8Array.of(0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67);
 
 /**
  * The server's side of an HTTP/2 connection (RFC 9113) without its socket: bytes and time in, bytes and events out. It accepts
@@ -73,20 +73,20 @@ export class Connection<Owner> {
   readonly #reader = new FrameReader(MAX_FRAME_BYTES);
   readonly #decoder: HeaderDecoder;
   readonly #output = new Output();
-  readonly #allowance = new FrameAllowance();
-  readonly #pings: PingJudge;
+  readonly #frameLimiter = new FrameRateLimiter();
+  readonly #pingEnforcer: PingEnforcer;
   readonly #keepalive: Keepalive;
   #prefaceRead = 0;
   #hasSettings = false;
-  #greetingTicks = 0;
+  #handshakeTicks = 0;
   #block: HeaderBlock | undefined;
   #receiveWindow = CONNECTION_WINDOW_BYTES;
   #drainTicks: number | undefined;
-  #hasPingAnswer = false;
+  #hasPingAck = false;
   #isRefusing = false;
   #isClosed = false;
   /** Events that this `advance` has had; large headers count for several. */
-  #work = 0;
+  #eventCount = 0;
   #nowMs = 0;
 
   constructor(limits: ConnectionLimits, events: RequestEvents<Owner>) {
@@ -94,13 +94,13 @@ export class Connection<Owner> {
     this.#events = events;
     this.streams = new Streams(this.#output, events, limits.streamWindowBytes);
     this.#decoder = new HeaderDecoder(limits.maxHeaderListBytes);
-    this.#pings = new PingJudge(limits.minPingIntervalMs);
+    this.#pingEnforcer = new PingEnforcer(limits.minPingIntervalMs);
     this.#keepalive = new Keepalive(limits.keepaliveTimeMs, limits.keepaliveTimeoutMs);
-    this.#greet();
+    this.#sendServerPreface();
   }
 
   /** Nothing more is read or begun: what is left should be sent, and the socket closed. */
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#isClosed || (this.#isRefusing && this.streams.size === 0);
   }
 
@@ -123,13 +123,13 @@ export class Connection<Owner> {
    */
   advance(nowMs: number, maxEvents: number): boolean {
     this.#nowMs = nowMs;
-    this.#work = 0;
+    this.#eventCount = 0;
     try {
       while (!this.#isClosed) {
-        if (this.#work >= maxEvents || this.#output.length > MAX_UNSENT_BYTES) return true;
+        if (this.#eventCount >= maxEvents || this.#output.length > MAX_UNSENT_BYTES) return true;
         if (!this.#reader.next()) return false;
-        if (this.#onFrame()) this.#work++;
-        else this.#onIdleFrame();
+        if (this.#onFrame()) this.#eventCount++;
+        else this.#onOverheadFrame();
       }
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
@@ -147,35 +147,33 @@ export class Connection<Owner> {
   /** Whether all of it is the answer to one ping, and requests are under way whose answers it could go with. */
   get canOutputWait(): boolean {
     const { streams } = this;
-    return (
-      this.#hasPingAnswer && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady
-    );
+    return this.#hasPingAck && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady;
   }
 
   /** What can be sent now, a bounded part of it if much waits; to be called again when the socket has taken it. */
-  take(): readonly Uint8Array[] {
+  takeOutput(): readonly Uint8Array[] {
     this.streams.sender.pump();
-    this.#hasPingAnswer = false;
+    this.#hasPingAck = false;
     return this.#output.take();
   }
 
   /** Asks the client to go elsewhere. What it has begun is answered; `isOver` says when that is done. */
   drain(): void {
-    if (this.#drainTicks !== undefined || this.isOver) return;
+    if (this.#drainTicks !== undefined || this.isFinished) return;
     this.#drainTicks = DRAIN_TICKS;
     // The client may have begun requests that are on their way: its answer to the ping comes behind them.
     this.#output.goAway(MAX_WINDOW_BYTES, ErrorCode.NO_ERROR, "");
-    this.#output.frame(FrameType.PING, 0, 0, DRAIN_MARK);
+    this.#output.frame(FrameType.PING, 0, 0, DRAIN_PING_DATA);
   }
 
   /** A second has passed. */
   tick(): void {
-    if (this.isOver) return;
-    if (!this.#hasSettings && ++this.#greetingTicks > MAX_GREETING_TICKS) this.close();
-    if (this.#drainTicks !== undefined && --this.#drainTicks === 0) this.#refuseNew();
-    const verdict = this.#keepalive.tick();
-    if (verdict === "ask") this.#output.frame(FrameType.PING, 0, 0, KEEPALIVE_MARK);
-    else if (verdict === "gone") this.close();
+    if (this.isFinished) return;
+    if (!this.#hasSettings && ++this.#handshakeTicks > MAX_HANDSHAKE_TICKS) this.close();
+    if (this.#drainTicks !== undefined && --this.#drainTicks === 0) this.#refuseNewStreams();
+    const action = this.#keepalive.tick();
+    if (action === "ping") this.#output.frame(FrameType.PING, 0, 0, KEEPALIVE_PING_DATA);
+    else if (action === "timed-out") this.close();
   }
 
   /** The socket is gone, or should be. The first requests hear of it at once, the others by `tellMore`. */
@@ -183,15 +181,15 @@ export class Connection<Owner> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.streams.close();
-    this.tellMore();
+    this.cancelNextBatch();
   }
 
   /** Tells more requests that their connection is gone. True: call it again in the next turn, there may be ten thousands. */
-  tellMore(): boolean {
-    return this.streams.giveUpClosed(MAX_GIVEN_UP_AT_ONCE);
+  cancelNextBatch(): boolean {
+    return this.streams.cancelClosed(MAX_CANCELS_PER_ITERATION);
   }
 
-  #greet(): void {
+  #sendServerPreface(): void {
     const { maxConcurrentStreams, maxHeaderListBytes, streamWindowBytes } = this.#limits;
     const settings: [number, number][] = [
       [Setting.INITIAL_WINDOW_SIZE, streamWindowBytes],
@@ -200,28 +198,28 @@ export class Connection<Owner> {
     // What 32 bits hold at most is what there is without the setting.
     if (maxConcurrentStreams < 2 ** 32 - 1) settings.push([Setting.MAX_CONCURRENT_STREAMS, maxConcurrentStreams]);
     this.#output.frame(FrameType.SETTINGS, 0, 0, settingsPayload(settings));
-    this.#output.number(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - DEFAULT_WINDOW_BYTES);
+    this.#output.uint32Frame(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - DEFAULT_WINDOW_BYTES);
   }
 
   /** What follows the preface; undefined: it was none. */
   #readPreface(chunk: Uint8Array): Uint8Array | undefined {
     if (this.#prefaceRead === PREFACE.length) return chunk;
-    let at = 0;
-    for (; at < chunk.length && this.#prefaceRead < PREFACE.length; at++) {
-      if (chunk[at] === PREFACE.charCodeAt(this.#prefaceRead++)) continue;
+    let offset = 0;
+    for (; offset < chunk.length && this.#prefaceRead < PREFACE.length; offset++) {
+      if (chunk[offset] === PREFACE.charCodeAt(this.#prefaceRead++)) continue;
       this.#output.goAway(0, ErrorCode.PROTOCOL_ERROR, "invalid HTTP/2 connection preface");
       this.close();
       return undefined;
     }
-    return chunk.subarray(at);
+    return chunk.subarray(offset);
   }
 
   /** Handles one frame. False: it has asked for nothing. */
   #onFrame(): boolean {
     const { type, streamId } = this.#reader;
-    if (!this.#hasSettings && type !== FrameType.SETTINGS) throw broken("the first frame is not SETTINGS");
+    if (!this.#hasSettings && type !== FrameType.SETTINGS) throw protocolError("the first frame is not SETTINGS");
     if (this.#block && (type !== FrameType.CONTINUATION || streamId !== this.#block.streamId))
-      throw broken("frame inside an unfinished header block");
+      throw protocolError("frame inside an unfinished header block");
     if (type === FrameType.DATA) return this.#onData();
     if (type === FrameType.HEADERS) return this.#onHeaders();
     if (type === FrameType.CONTINUATION) return this.#onContinuation();
@@ -230,31 +228,31 @@ export class Connection<Owner> {
     else if (type === FrameType.SETTINGS) this.#onSettings();
     else if (type === FrameType.PING) this.#onPing();
     else if (type === FrameType.PRIORITY) this.#requireStream(5);
-    else if (type === FrameType.PUSH_PROMISE) throw broken("PUSH_PROMISE from a client");
+    else if (type === FrameType.PUSH_PROMISE) throw protocolError("PUSH_PROMISE from a client");
     // GOAWAY: the client begins nothing more, and is answered what it has begun. Other kinds are for other servers.
     return false;
   }
 
   #onData(): boolean {
     const { bytes, flags, streamId, from, to } = this.#reader;
-    if (streamId === 0) throw broken("DATA on stream 0");
+    if (streamId === 0) throw protocolError("DATA on stream 0");
     const isPadded = (flags & Flag.PADDED) !== 0;
     const start = isPadded ? from + 1 : from;
     const end = isPadded ? to - (bytes[from] ?? 0) : to;
-    if (start > end) throw broken("padding exceeds the DATA payload");
+    if (start > end) throw protocolError("padding exceeds the DATA payload");
     this.#receiveOnConnection(to - from);
     const stream = this.streams.get(streamId);
-    if (!stream || stream.isRequestOver) return this.#refuseData(streamId, stream);
+    if (!stream || stream.isRequestEnded) return this.#refuseData(streamId, stream);
     stream.receiveWindow -= to - from;
     if (stream.receiveWindow < 0) {
-      this.streams.breakOff(stream, ErrorCode.FLOW_CONTROL_ERROR);
+      this.streams.abort(stream, ErrorCode.FLOW_CONTROL_ERROR);
       return false;
     }
     const isEnd = (flags & Flag.END_STREAM) !== 0;
-    stream.isRequestOver = isEnd;
-    if (isPadded) this.streams.consumed(stream, to - from - (end - start));
+    stream.isRequestEnded = isEnd;
+    if (isPadded) this.streams.markConsumed(stream, to - from - (end - start));
     if (start === end && !isEnd) return false;
-    this.#events.onData(stream, keptPart(bytes, start, end), isEnd);
+    this.#events.onData(stream, viewOrCopy(bytes, start, end), isEnd);
     return true;
   }
 
@@ -263,24 +261,24 @@ export class Connection<Owner> {
     if (this.#receiveWindow < 0)
       throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "DATA exceeds the connection's flow-control window");
     if (this.#receiveWindow > CONNECTION_WINDOW_BYTES / 2) return;
-    this.#output.number(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - this.#receiveWindow);
+    this.#output.uint32Frame(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - this.#receiveWindow);
     this.#receiveWindow = CONNECTION_WINDOW_BYTES;
   }
 
   #refuseData(streamId: number, stream: Stream<Owner> | undefined): false {
-    if (streamId > this.streams.lastId) throw broken("DATA on an idle stream");
-    if (stream) this.streams.breakOff(stream, ErrorCode.STREAM_CLOSED);
-    else if (!this.streams.isAbandoned(streamId)) this.streams.refuse(streamId, ErrorCode.STREAM_CLOSED);
+    if (streamId > this.streams.lastId) throw protocolError("DATA on an idle stream");
+    if (stream) this.streams.abort(stream, ErrorCode.STREAM_CLOSED);
+    else if (!this.streams.wasRecentlyReset(streamId)) this.streams.refuse(streamId, ErrorCode.STREAM_CLOSED);
     return false;
   }
 
   #onHeaders(): boolean {
     const { bytes, flags, streamId, from, to } = this.#reader;
-    if (streamId % 2 === 0) throw broken("client stream IDs must be odd");
+    if (streamId % 2 === 0) throw protocolError("client stream IDs must be odd");
     const isPadded = (flags & Flag.PADDED) !== 0;
     const start = from + (isPadded ? 1 : 0) + (flags & Flag.PRIORITY ? 5 : 0);
     const end = isPadded ? to - (bytes[from] ?? 0) : to;
-    if (start > end) throw broken("padding exceeds the HEADERS payload");
+    if (start > end) throw protocolError("padding exceeds the HEADERS payload");
     const isEnd = (flags & Flag.END_STREAM) !== 0;
     if (flags & Flag.END_HEADERS) return this.#onBlock(streamId, this.#decoder.decode(bytes, start, end), isEnd);
     this.#block = new HeaderBlock(streamId, isEnd, this.#limits.maxHeaderListBytes);
@@ -290,16 +288,16 @@ export class Connection<Owner> {
 
   #onContinuation(): boolean {
     const block = this.#block;
-    if (!block) throw broken("CONTINUATION without a preceding HEADERS");
+    if (!block) throw protocolError("CONTINUATION without a preceding HEADERS");
     block.add(this.#reader.payload());
     if ((this.#reader.flags & Flag.END_HEADERS) === 0) return false;
     this.#block = undefined;
-    const whole = block.whole();
-    return this.#onBlock(block.streamId, this.#decoder.decode(whole, 0, whole.length), block.isEnd);
+    const blockBytes = block.toBytes();
+    return this.#onBlock(block.streamId, this.#decoder.decode(blockBytes, 0, blockBytes.length), block.isEnd);
   }
 
   #onBlock(streamId: number, headers: RequestHeaders, isEnd: boolean): boolean {
-    this.#work += Math.floor(headers.size / HEADER_BYTES_AN_EVENT);
+    this.#eventCount += Math.floor(headers.size / HEADER_BYTES_PER_EVENT);
     const { streams } = this;
     const open = streams.get(streamId);
     if (open) {
@@ -307,38 +305,38 @@ export class Connection<Owner> {
       return true;
     }
     if (streamId <= streams.lastId) {
-      if (streams.isAbandoned(streamId)) return false;
+      if (streams.wasRecentlyReset(streamId)) return false;
       throw new ConnectionError(ErrorCode.STREAM_CLOSED, "HEADERS on a closed stream");
     }
     streams.lastId = streamId;
-    const refusal = this.#refusalOf(headers);
+    const refusal = this.#refusalCode(headers);
     if (refusal === undefined) this.#events.onRequest(streams.begin(streamId, isEnd), headers, isEnd);
     else streams.refuse(streamId, refusal);
     return true;
   }
 
-  #refusalOf({ flaw, isTruncated }: RequestHeaders): ErrorCode | undefined {
+  #refusalCode({ validationError, isTruncated }: RequestHeaders): ErrorCode | undefined {
     if (isTruncated) return ErrorCode.FRAME_SIZE_ERROR;
-    if (flaw !== undefined) return ErrorCode.PROTOCOL_ERROR;
+    if (validationError !== undefined) return ErrorCode.PROTOCOL_ERROR;
     const isFull = this.streams.size >= this.#limits.maxConcurrentStreams;
     return isFull || this.#isRefusing ? ErrorCode.REFUSED_STREAM : undefined;
   }
 
   #onTrailers(stream: Stream<Owner>, isEnd: boolean): void {
-    if (stream.isRequestOver) this.streams.breakOff(stream, ErrorCode.STREAM_CLOSED);
-    else if (!isEnd) this.streams.breakOff(stream, ErrorCode.PROTOCOL_ERROR);
+    if (stream.isRequestEnded) this.streams.abort(stream, ErrorCode.STREAM_CLOSED);
+    else if (!isEnd) this.streams.abort(stream, ErrorCode.PROTOCOL_ERROR);
     else {
-      stream.isRequestOver = true;
-      this.#events.onData(stream, NOTHING, true);
+      stream.isRequestEnded = true;
+      this.#events.onData(stream, EMPTY, true);
     }
   }
 
   #onReset(): void {
     const { streamId } = this.#reader;
     this.#requireStream(4);
-    if (streamId > this.streams.lastId) throw broken("RST_STREAM on an idle stream");
+    if (streamId > this.streams.lastId) throw protocolError("RST_STREAM on an idle stream");
     const stream = this.streams.get(streamId);
-    if (stream) this.streams.giveUp(stream);
+    if (stream) this.streams.cancel(stream);
   }
 
   #onWindowUpdate(): void {
@@ -347,23 +345,22 @@ export class Connection<Owner> {
     const increment = readUint31(bytes, from);
     if (streamId === 0) {
       const { sender } = this.streams;
-      if (increment === 0) throw broken("WINDOW_UPDATE with an increment of 0");
+      if (increment === 0) throw protocolError("WINDOW_UPDATE with an increment of 0");
       sender.window += increment;
       if (sender.window > MAX_WINDOW_BYTES) throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "window too large");
       return;
     }
-    if (streamId > this.streams.lastId) throw broken("WINDOW_UPDATE on an idle stream");
+    if (streamId > this.streams.lastId) throw protocolError("WINDOW_UPDATE on an idle stream");
     const stream = this.streams.get(streamId);
     if (!stream) return;
-    if (increment === 0) this.streams.breakOff(stream, ErrorCode.PROTOCOL_ERROR);
-    else if (stream.sendWindow + increment > MAX_WINDOW_BYTES)
-      this.streams.breakOff(stream, ErrorCode.FLOW_CONTROL_ERROR);
-    else this.streams.sender.widen(stream, increment);
+    if (increment === 0) this.streams.abort(stream, ErrorCode.PROTOCOL_ERROR);
+    else if (stream.sendWindow + increment > MAX_WINDOW_BYTES) this.streams.abort(stream, ErrorCode.FLOW_CONTROL_ERROR);
+    else this.streams.sender.adjustWindow(stream, increment);
   }
 
   #onSettings(): void {
     const { flags, streamId } = this.#reader;
-    if (streamId !== 0) throw broken("SETTINGS on a stream other than 0");
+    if (streamId !== 0) throw protocolError("SETTINGS on a stream other than 0");
     if (flags & Flag.ACK) {
       this.#requireLength(0);
       return;
@@ -376,41 +373,41 @@ export class Connection<Owner> {
     });
     // The last of several counts, so that one frame changes the streams once.
     if (window !== undefined) this.#setClientWindow(window);
-    this.#output.frame(FrameType.SETTINGS, Flag.ACK, 0, NOTHING);
+    this.#output.frame(FrameType.SETTINGS, Flag.ACK, 0, EMPTY);
   }
 
   #setClientWindow(bytes: number): void {
-    this.#spend(Math.floor(this.streams.size / STREAMS_PER_FRAME));
+    this.#chargeFrames(Math.floor(this.streams.size / STREAMS_PER_FRAME));
     this.streams.setClientWindow(bytes);
   }
 
-  #onIdleFrame(): void {
-    this.#work += IDLE_FRAME_EVENTS;
-    this.#spend(1);
+  #onOverheadFrame(): void {
+    this.#eventCount += OVERHEAD_FRAME_EVENTS;
+    this.#chargeFrames(1);
   }
 
-  #spend(frames: number): void {
-    if (!this.#allowance.spend(this.#nowMs, this.streams.progress, frames))
+  #chargeFrames(frames: number): void {
+    if (!this.#frameLimiter.spend(this.#nowMs, this.streams.progress, frames))
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many frames without a request");
   }
 
   #onPing(): void {
     const { flags, streamId } = this.#reader;
-    if (streamId !== 0) throw broken("PING on a stream other than 0");
+    if (streamId !== 0) throw protocolError("PING on a stream other than 0");
     this.#requireLength(8);
-    const mark = this.#reader.payload();
+    const pingData = this.#reader.payload();
     if (flags & Flag.ACK) {
-      if (this.#drainTicks !== undefined && equalBytes(mark, DRAIN_MARK)) this.#refuseNew();
+      if (this.#drainTicks !== undefined && equalBytes(pingData, DRAIN_PING_DATA)) this.#refuseNewStreams();
       return;
     }
-    this.#output.frame(FrameType.PING, Flag.ACK, 0, mark);
-    this.#hasPingAnswer = true;
-    if (this.#pings.isTooMuch(this.#nowMs, this.streams.size > 0, this.streams.progress))
+    this.#output.frame(FrameType.PING, Flag.ACK, 0, pingData);
+    this.#hasPingAck = true;
+    if (this.#pingEnforcer.recordPing(this.#nowMs, this.streams.size > 0, this.streams.progress))
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
   }
 
   #requireStream(bytes: number): void {
-    if (this.#reader.streamId === 0) throw broken("frame not allowed on stream 0");
+    if (this.#reader.streamId === 0) throw protocolError("frame not allowed on stream 0");
     this.#requireLength(bytes);
   }
 
@@ -420,13 +417,13 @@ export class Connection<Owner> {
   }
 
   /** The client has heard that it should go: what it begins from now on is refused. */
-  #refuseNew(): void {
+  #refuseNewStreams(): void {
     if (this.#isRefusing) return;
     this.#isRefusing = true;
     this.#output.goAway(this.streams.lastId, ErrorCode.NO_ERROR, "");
   }
 }
 
-function broken(what: string): ConnectionError {
-  return new ConnectionError(ErrorCode.PROTOCOL_ERROR, what);
+function protocolError(message: string): ConnectionError {
+  return new ConnectionError(ErrorCode.PROTOCOL_ERROR, message);
 }

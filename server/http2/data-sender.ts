@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { isLent } from "../base/lent-buffer.ts";
+import { isBorrowedBuffer } from "../base/lent-buffer.ts";
 import { DEFAULT_WINDOW_BYTES, Flag, FrameType, MAX_FRAME_BYTES } from "./frame.ts";
 import type { HeaderEncoder } from "./header-encoder.ts";
 import type { HeaderField } from "./header-field.ts";
@@ -13,9 +13,9 @@ import type { Stream } from "./stream.ts";
 const MAX_READY_BYTES = 128 * 1024;
 
 /** What a part takes besides its bytes while it waits. */
-const PART_BYTES = 200;
+const PART_OVERHEAD_BYTES = 200;
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
 /**
  * Sends response bodies as fast as the client's flow-control windows allow. Streams are served round-robin, one frame
@@ -37,8 +37,8 @@ export class DataSender<Owner> {
   readonly #onSent: (stream: Stream<Owner>) => void;
   readonly #onEnd: (stream: Stream<Owner>) => void;
   /** Streams that have something to send and a window for it, in the order of their turns. */
-  readonly #row = new Set<Stream<Owner>>();
-  readonly #spent: Uint8Array[] = [];
+  readonly #readyStreams = new Set<Stream<Owner>>();
+  readonly #sentPooledBuffers: Uint8Array[] = [];
 
   /** `onSent` runs when a stream has nothing left that waits, `onEnd` when its last frame has been written. */
   constructor(
@@ -55,16 +55,21 @@ export class DataSender<Owner> {
   /** Sends a part of a body, which may not be changed afterwards. */
   send(stream: Stream<Owner>, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    const room = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES, MAX_READY_BYTES - this.#output.length);
-    if (stream.waitingBytes === 0 && bytes.length <= room) {
+    const availableBytes = Math.min(
+      this.window,
+      stream.sendWindow,
+      MAX_FRAME_BYTES,
+      MAX_READY_BYTES - this.#output.length,
+    );
+    if (stream.waitingBytes === 0 && bytes.length <= availableBytes) {
       this.#write(stream, bytes);
       return;
     }
-    (stream.waiting ??= []).push(bytes);
+    (stream.waitingParts ??= []).push(bytes);
     stream.waitingBytes += bytes.length;
     this.waitingBytes += bytes.length;
     this.heldBytes += this.#costOf(bytes);
-    this.#enter(stream);
+    this.#enqueueIfReady(stream);
   }
 
   /** Ends an answer once all of its body is sent; `trailers` may be empty. */
@@ -73,79 +78,79 @@ export class DataSender<Owner> {
       stream.trailers = trailers;
       return;
     }
-    if (trailers.length === 0) this.#output.frame(FrameType.DATA, Flag.END_STREAM, stream.id, NOTHING);
+    if (trailers.length === 0) this.#output.frame(FrameType.DATA, Flag.END_STREAM, stream.id, EMPTY);
     else this.#output.headers(stream.id, this.#encoder.encode(trailers), true);
     this.#onEnd(stream);
   }
 
   /** The client takes more on a stream. */
-  widen(stream: Stream<Owner>, bytes: number): void {
+  adjustWindow(stream: Stream<Owner>, bytes: number): void {
     stream.sendWindow += bytes;
-    this.#enter(stream);
+    this.#enqueueIfReady(stream);
   }
 
   /** Forgets what a stream still had to send. */
   drop(stream: Stream<Owner>): void {
     this.waitingBytes -= stream.waitingBytes;
-    for (const part of stream.waiting ?? []) this.heldBytes -= this.#costOf(part);
-    stream.sentOfFirst = 0;
-    stream.waiting = undefined;
+    for (const part of stream.waitingParts ?? []) this.heldBytes -= this.#costOf(part);
+    stream.firstPartOffset = 0;
+    stream.waitingParts = undefined;
     stream.waitingBytes = 0;
     stream.trailers = undefined;
-    this.#row.delete(stream);
+    this.#readyStreams.delete(stream);
   }
 
   /** Sends nothing more of what waits. */
   dropAll(): void {
-    this.#row.clear();
+    this.#readyStreams.clear();
   }
 
   /** Whether something could be written if there were room in the output. */
   get isReady(): boolean {
-    return this.#row.size > 0 && this.window > 0;
+    return this.#readyStreams.size > 0 && this.window > 0;
   }
 
   /** Fills the output, each stream in its turn. */
   pump(): void {
     // A stream that goes to the end of the row has another turn within this loop.
-    for (const stream of this.#row) {
+    for (const stream of this.#readyStreams) {
       if (this.window <= 0 || this.#output.length >= MAX_READY_BYTES) return;
-      this.#row.delete(stream);
+      this.#readyStreams.delete(stream);
       // Its client may have taken back what it had offered.
       if (stream.sendWindow > 0) this.#sendFrame(stream);
     }
   }
 
   /** Borrowed parts whose last frame has been written since the last call. The output has views on them until it has left. */
-  takeSpent(): readonly Uint8Array[] | undefined {
-    return this.#spent.length === 0 ? undefined : this.#spent.splice(0);
+  takeSentPooledBuffers(): readonly Uint8Array[] | undefined {
+    return this.#sentPooledBuffers.length === 0 ? undefined : this.#sentPooledBuffers.splice(0);
   }
 
   /** Sends what fits into one frame of what waits on a stream, be it one part or many small ones. */
   #sendFrame(stream: Stream<Owner>): void {
-    const waiting = must(stream.waiting, "a stream that has bytes to send holds them");
-    let room = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES);
+    const waiting = must(stream.waitingParts, "a stream that has bytes to send holds them");
+    let availableBytes = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES);
     let sent = 0;
-    while (room > 0 && sent < waiting.length) {
+    while (availableBytes > 0 && sent < waiting.length) {
       const part = must(waiting[sent]);
-      const length = Math.min(part.length - stream.sentOfFirst, room);
-      this.#write(stream, part.subarray(stream.sentOfFirst, stream.sentOfFirst + length));
+      const length = Math.min(part.length - stream.firstPartOffset, availableBytes);
+      this.#write(stream, part.subarray(stream.firstPartOffset, stream.firstPartOffset + length));
       stream.waitingBytes -= length;
       this.waitingBytes -= length;
-      room -= length;
-      stream.sentOfFirst += length;
-      if (stream.sentOfFirst < part.length) break;
-      stream.sentOfFirst = 0;
+      availableBytes -= length;
+      stream.firstPartOffset += length;
+      if (stream.firstPartOffset < part.length) break;
+      stream.firstPartOffset = 0;
       this.heldBytes -= this.#costOf(part);
-      if (isLent(part)) this.#spent.push(part);
+      if (isBorrowedBuffer(part)) this.#sentPooledBuffers.push(part);
       sent++;
     }
     waiting.splice(0, sent);
     if (stream.waitingBytes > 0) {
-      this.#enter(stream);
+      this.#enqueueIfReady(stream);
       return;
     }
-    stream.waiting = undefined;
+    stream.waitingParts = undefined;
     const { trailers } = stream;
     stream.trailers = undefined;
     if (trailers) this.end(stream, trailers);
@@ -160,10 +165,10 @@ export class DataSender<Owner> {
   }
 
   #costOf(part: Uint8Array): number {
-    return Math.min(part.length, this.maxCountedBytes) + PART_BYTES;
+    return Math.min(part.length, this.maxCountedBytes) + PART_OVERHEAD_BYTES;
   }
 
-  #enter(stream: Stream<Owner>): void {
-    if (stream.waitingBytes > 0 && stream.sendWindow > 0) this.#row.add(stream);
+  #enqueueIfReady(stream: Stream<Owner>): void {
+    if (stream.waitingBytes > 0 && stream.sendWindow > 0) this.#readyStreams.add(stream);
   }
 }

@@ -9,20 +9,20 @@ const PER_PROGRESS = 4;
  * Counts the frames with which a client only makes work: pings, settings, resets, empty data. Whoever cancels many calls or
  * reads a large stream never comes near the limit.
  */
-export class FrameAllowance {
-  #left = BURST;
+export class FrameRateLimiter {
+  #tokens = BURST;
   #lastMs = 0;
   #lastProgress = 0;
 
   /** Takes one, or as many as a frame makes work for; false: too many have come. `progress` counts requests and parts of answers. */
   spend(nowMs: number, progress: number, frames = 1): boolean {
-    if (this.#left < frames) {
+    if (this.#tokens < frames) {
       const earned = ((nowMs - this.#lastMs) / 1000) * PER_SECOND + (progress - this.#lastProgress) * PER_PROGRESS;
-      this.#left = Math.min(BURST, this.#left + earned);
+      this.#tokens = Math.min(BURST, this.#tokens + earned);
       this.#lastMs = nowMs;
       this.#lastProgress = progress;
     }
-    this.#left -= frames;
-    return this.#left >= 0;
+    this.#tokens -= frames;
+    return this.#tokens >= 0;
   }
 }

@@ -1,8 +1,8 @@
 import { assert } from "../base/assert.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
-import { FRAME_HEAD_BYTES, readUint31 } from "./frame.ts";
+import { FRAME_HEADER_BYTES, readUint31 } from "./frame.ts";
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
 /**
  * Finds whole frames in what a connection brings, however that is cut. `next` moves to the next frame, whose parts are then
@@ -14,16 +14,16 @@ export class FrameReader {
   flags = 0;
   streamId = 0;
   /** The payload is [from, to) of `bytes`. */
-  bytes: Uint8Array = NOTHING;
+  bytes: Uint8Array = EMPTY;
   from = 0;
   to = 0;
 
   readonly #maxPayloadBytes: number;
-  #chunk: Uint8Array = NOTHING;
-  #at = 0;
+  #chunk: Uint8Array = EMPTY;
+  #offset = 0;
   /** The beginning of a frame's head, where a chunk ended within it. */
-  readonly #head = new Uint8Array(FRAME_HEAD_BYTES);
-  #headLength = 0;
+  readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
+  #headerLength = 0;
   /** The beginning of a payload, where a chunk ended within it. */
   #payload: Uint8Array | undefined;
   #payloadLength = 0;
@@ -34,25 +34,25 @@ export class FrameReader {
 
   /** Takes the next chunk; the one before has to be used up: `next` has answered no. */
   push(chunk: Uint8Array): void {
-    assert(this.#at === this.#chunk.length, "a chunk is used up before the next one comes");
+    assert(this.#offset === this.#chunk.length, "a chunk is used up before the next one comes");
     this.#chunk = chunk;
-    this.#at = 0;
+    this.#offset = 0;
   }
 
   /** Whether there is another whole frame. */
   next(): boolean {
     if (this.#payload) return this.#fillPayload(this.#payload);
     const chunk = this.#chunk;
-    const at = this.#at;
-    if (this.#headLength > 0 || chunk.length - at < FRAME_HEAD_BYTES) return this.#fillHead();
-    const length = this.#readHead(chunk, at);
-    const from = at + FRAME_HEAD_BYTES;
+    const offset = this.#offset;
+    if (this.#headerLength > 0 || chunk.length - offset < FRAME_HEADER_BYTES) return this.#fillHeader();
+    const length = this.#readHeader(chunk, offset);
+    const from = offset + FRAME_HEADER_BYTES;
     if (chunk.length - from < length) {
-      this.#at = from;
+      this.#offset = from;
       return this.#beginPayload(length);
     }
-    this.#found(chunk, from, length);
-    this.#at = from + length;
+    this.#setPayload(chunk, from, length);
+    this.#offset = from + length;
     return true;
   }
 
@@ -62,43 +62,43 @@ export class FrameReader {
   }
 
   /** Reads what a head says, and returns the payload's length. */
-  #readHead(bytes: Uint8Array, at: number): number {
-    const length = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-    this.type = bytes[at + 3] ?? 0;
-    this.flags = bytes[at + 4] ?? 0;
-    this.streamId = readUint31(bytes, at + 5);
+  #readHeader(bytes: Uint8Array, offset: number): number {
+    const length = ((bytes[offset] ?? 0) << 16) | ((bytes[offset + 1] ?? 0) << 8) | (bytes[offset + 2] ?? 0);
+    this.type = bytes[offset + 3] ?? 0;
+    this.flags = bytes[offset + 4] ?? 0;
+    this.streamId = readUint31(bytes, offset + 5);
     if (length > this.#maxPayloadBytes) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "frame too large");
     return length;
   }
 
-  #fillHead(): boolean {
-    const part = this.#chunk.subarray(this.#at, this.#at + FRAME_HEAD_BYTES - this.#headLength);
-    this.#head.set(part, this.#headLength);
-    this.#headLength += part.length;
-    this.#at += part.length;
-    if (this.#headLength < FRAME_HEAD_BYTES) return false;
-    this.#headLength = 0;
-    return this.#beginPayload(this.#readHead(this.#head, 0));
+  #fillHeader(): boolean {
+    const part = this.#chunk.subarray(this.#offset, this.#offset + FRAME_HEADER_BYTES - this.#headerLength);
+    this.#header.set(part, this.#headerLength);
+    this.#headerLength += part.length;
+    this.#offset += part.length;
+    if (this.#headerLength < FRAME_HEADER_BYTES) return false;
+    this.#headerLength = 0;
+    return this.#beginPayload(this.#readHeader(this.#header, 0));
   }
 
   #beginPayload(length: number): boolean {
-    this.#payload = length === 0 ? NOTHING : new Uint8Array(length);
+    this.#payload = length === 0 ? EMPTY : new Uint8Array(length);
     this.#payloadLength = 0;
     return this.#fillPayload(this.#payload);
   }
 
   #fillPayload(payload: Uint8Array): boolean {
-    const part = this.#chunk.subarray(this.#at, this.#at + payload.length - this.#payloadLength);
+    const part = this.#chunk.subarray(this.#offset, this.#offset + payload.length - this.#payloadLength);
     payload.set(part, this.#payloadLength);
     this.#payloadLength += part.length;
-    this.#at += part.length;
+    this.#offset += part.length;
     if (this.#payloadLength < payload.length) return false;
     this.#payload = undefined;
-    this.#found(payload, 0, payload.length);
+    this.#setPayload(payload, 0, payload.length);
     return true;
   }
 
-  #found(bytes: Uint8Array, from: number, length: number): void {
+  #setPayload(bytes: Uint8Array, from: number, length: number): void {
     this.bytes = bytes;
     this.from = from;
     this.to = from + length;

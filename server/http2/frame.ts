@@ -19,7 +19,7 @@ export const Flag = { END_STREAM: 0x1, ACK: 0x1, END_HEADERS: 0x4, PADDED: 0x8, 
 export const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /** Every frame begins with so many bytes. */
-export const FRAME_HEAD_BYTES = 9;
+export const FRAME_HEADER_BYTES = 9;
 /** The longest payload of a frame, both ways: everybody takes it, and longer ones would hold up other streams. */
 export const MAX_FRAME_BYTES = 16_384;
 /** Each window before anybody changes it. */
@@ -28,19 +28,19 @@ export const DEFAULT_WINDOW_BYTES = 65_535;
 export const MAX_WINDOW_BYTES = 2 ** 31 - 1;
 
 /** Reads four bytes as a number without its highest bit, which is reserved wherever a stream or a window is named. */
-export function readUint31(bytes: Uint8Array, at: number): number {
+export function readUint31(bytes: Uint8Array, offset: number): number {
   return (
-    (((bytes[at] ?? 0) & 0x7f) << 24) |
-    ((bytes[at + 1] ?? 0) << 16) |
-    ((bytes[at + 2] ?? 0) << 8) |
-    (bytes[at + 3] ?? 0)
+    (((bytes[offset] ?? 0) & 0x7f) << 24) |
+    ((bytes[offset + 1] ?? 0) << 16) |
+    ((bytes[offset + 2] ?? 0) << 8) |
+    (bytes[offset + 3] ?? 0)
   );
 }
 
 /** Writes a number as four bytes. */
-export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 24;
-  bytes[at + 1] = value >>> 16;
-  bytes[at + 2] = value >>> 8;
-  bytes[at + 3] = value;
+export function writeUint32(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value >>> 24;
+  bytes[offset + 1] = value >>> 16;
+  bytes[offset + 2] = value >>> 8;
+  bytes[offset + 3] = value;
 }

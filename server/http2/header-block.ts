@@ -30,7 +30,7 @@ export class HeaderBlock {
     this.#bytes.set(part, this.#length - part.length);
   }
 
-  whole(): Uint8Array {
+  toBytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
 }

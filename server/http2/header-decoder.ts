@@ -2,17 +2,17 @@ import { byteString } from "../base/byte-string.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { headerField, type HeaderField } from "./header-field.ts";
 import { HeaderTable, MAX_TABLE_BYTES } from "./header-table.ts";
-import { decodedBytesMax, decodeHuffman } from "./huffman.ts";
+import { maxDecodedBytes, decodeHuffman } from "./huffman.ts";
 import { RequestHeaders } from "./request-headers.ts";
 
 /** Blocks that are remembered as a whole. */
-const MAX_REMEMBERED = 64;
+const MAX_CACHED_BLOCKS = 64;
 /** The longest of them. */
-const MAX_REMEMBERED_BYTES = 32;
+const MAX_CACHED_BLOCK_BYTES = 32;
 /** Strings that are decoded into memory that is there already. */
-const SHORT_BYTES = 256;
+const SHORT_STRING_BYTES = 256;
 
-interface Remembered {
+interface CachedBlock {
   readonly block: Uint8Array;
   readonly headers: RequestHeaders;
 }
@@ -26,12 +26,12 @@ interface Remembered {
 export class HeaderDecoder {
   readonly #maxListBytes: number;
   readonly #table = new HeaderTable();
-  readonly #remembered = new Map<number, Remembered>();
-  #rememberedVersion = 0;
-  readonly #scratch = new Uint8Array(decodedBytesMax(SHORT_BYTES));
+  readonly #cache = new Map<number, CachedBlock>();
+  #cacheVersion = 0;
+  readonly #scratch = new Uint8Array(maxDecodedBytes(SHORT_STRING_BYTES));
   #bytes: Uint8Array = this.#scratch;
-  #at = 0;
-  #to = 0;
+  #offset = 0;
+  #end = 0;
 
   /** Of longer lists (as HPACK counts them) only the beginning is kept. */
   constructor(maxListBytes: number) {
@@ -42,40 +42,41 @@ export class HeaderDecoder {
   decode(bytes: Uint8Array, from: number, to: number): RequestHeaders {
     const hash = hashOfIndexes(bytes, from, to);
     if (hash === undefined) return this.#decode(bytes, from, to);
-    if (this.#rememberedVersion !== this.#table.version) {
-      this.#remembered.clear();
-      this.#rememberedVersion = this.#table.version;
+    if (this.#cacheVersion !== this.#table.version) {
+      this.#cache.clear();
+      this.#cacheVersion = this.#table.version;
     }
-    const known = this.#remembered.get(hash);
-    if (known && isBlock(known.block, bytes, from, to)) return known.headers;
+    const cached = this.#cache.get(hash);
+    if (cached && equalsBlock(cached.block, bytes, from, to)) return cached.headers;
     const headers = this.#decode(bytes, from, to);
-    if (this.#remembered.size < MAX_REMEMBERED) {
-      this.#remembered.set(hash, { block: bytes.slice(from, to), headers });
+    if (this.#cache.size < MAX_CACHED_BLOCKS) {
+      this.#cache.set(hash, { block: bytes.slice(from, to), headers });
     }
     return headers;
   }
 
   #decode(bytes: Uint8Array, from: number, to: number): RequestHeaders {
     this.#bytes = bytes;
-    this.#at = from;
-    this.#to = to;
+    this.#offset = from;
+    this.#end = to;
     const fields: HeaderField[] = [];
-    let room = this.#maxListBytes;
-    while (this.#at < this.#to) {
-      const field = this.#next(fields.length === 0);
+    let remainingBytes = this.#maxListBytes;
+    while (this.#offset < this.#end) {
+      const field = this.#readField(fields.length === 0);
       if (!field) continue;
-      room -= field.size;
+      remainingBytes -= field.size;
       // Go's servers do not go on for long either with what they will not keep.
-      if (room < -this.#maxListBytes) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header list too large");
-      if (room >= 0) fields.push(field);
+      if (remainingBytes < -this.#maxListBytes)
+        throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header list too large");
+      if (remainingBytes >= 0) fields.push(field);
     }
-    return new RequestHeaders(fields, room < 0);
+    return new RequestHeaders(fields, remainingBytes < 0);
   }
 
   /** Reads one representation; undefined: it was a change of the table's size. */
-  #next(isFirst: boolean): HeaderField | undefined {
-    const first = this.#bytes[this.#at] ?? 0;
-    if (first >= 0x80) return this.#known(this.#integer(0x7f));
+  #readField(isFirst: boolean): HeaderField | undefined {
+    const first = this.#bytes[this.#offset] ?? 0;
+    if (first >= 0x80) return this.#indexedField(this.#integer(0x7f));
     if (first >= 0x40) {
       const field = this.#literal(0x3f);
       this.#table.add(field);
@@ -89,7 +90,7 @@ export class HeaderDecoder {
     return undefined;
   }
 
-  #known(index: number): HeaderField {
+  #indexedField(index: number): HeaderField {
     const field = index === 0 ? undefined : this.#table.at(index);
     if (!field) throw malformed(`no field with index ${String(index)}`);
     return field;
@@ -97,7 +98,7 @@ export class HeaderDecoder {
 
   #literal(prefix: number): HeaderField {
     const index = this.#integer(prefix);
-    const name = index === 0 ? this.#string() : this.#known(index).name;
+    const name = index === 0 ? this.#string() : this.#indexedField(index).name;
     return headerField(name, this.#string());
   }
 
@@ -114,43 +115,43 @@ export class HeaderDecoder {
   }
 
   #string(): string {
-    const isHuffman = (this.#bytes[this.#at] ?? 0) >= 0x80;
+    const isHuffman = (this.#bytes[this.#offset] ?? 0) >= 0x80;
     const length = this.#integer(0x7f);
-    const from = this.#at;
+    const from = this.#offset;
     const to = from + length;
-    if (to > this.#to) throw malformed("string extends beyond the block");
-    this.#at = to;
+    if (to > this.#end) throw malformed("string extends beyond the block");
+    this.#offset = to;
     if (!isHuffman) return byteString(this.#bytes.subarray(from, to));
-    const target = length <= SHORT_BYTES ? this.#scratch : new Uint8Array(decodedBytesMax(length));
+    const target = length <= SHORT_STRING_BYTES ? this.#scratch : new Uint8Array(maxDecodedBytes(length));
     const decoded = decodeHuffman(this.#bytes, from, to, target);
     if (decoded < 0) throw malformed("invalid Huffman code");
     return byteString(target.subarray(0, decoded));
   }
 
   #byte(): number {
-    if (this.#at >= this.#to) throw malformed("truncated header field");
-    return this.#bytes[this.#at++] ?? 0;
+    if (this.#offset >= this.#end) throw malformed("truncated header field");
+    return this.#bytes[this.#offset++] ?? 0;
   }
 }
 
 /** A hash of a short block that holds one-byte indexes alone; undefined: it does not. */
 function hashOfIndexes(bytes: Uint8Array, from: number, to: number): number | undefined {
-  if (to - from > MAX_REMEMBERED_BYTES) return undefined;
+  if (to - from > MAX_CACHED_BLOCK_BYTES) return undefined;
   let hash = 0;
-  for (let at = from; at < to; at++) {
-    const byte = bytes[at] ?? 0;
+  for (let offset = from; offset < to; offset++) {
+    const byte = bytes[offset] ?? 0;
     if (byte < 0x80 || byte === 0xff) return undefined;
     hash = (Math.imul(hash, 31) + byte) | 0;
   }
   return hash;
 }
 
-function isBlock(block: Uint8Array, bytes: Uint8Array, from: number, to: number): boolean {
+function equalsBlock(block: Uint8Array, bytes: Uint8Array, from: number, to: number): boolean {
   if (block.length !== to - from) return false;
   for (let i = 0; i < block.length; i++) if (block[i] !== bytes[from + i]) return false;
   return true;
 }
 
-function malformed(what: string): ConnectionError {
-  return new ConnectionError(ErrorCode.COMPRESSION_ERROR, `malformed header block: ${what}`);
+function malformed(reason: string): ConnectionError {
+  return new ConnectionError(ErrorCode.COMPRESSION_ERROR, `malformed header block: ${reason}`);
 }

@@ -8,19 +8,24 @@ export interface HeaderField {
   /** As HPACK counts it. */
   readonly size: number;
   /** Why a request with this field is malformed. */
-  readonly flaw: string | undefined;
+  readonly validationError: string | undefined;
 }
 
 /** Makes a field and judges it. */
 export function headerField(name: string, value: string): HeaderField {
-  return { name, value, size: name.length + value.length + OVERHEAD_BYTES, flaw: flawOf(name, value) };
+  return {
+    name,
+    value,
+    size: name.length + value.length + OVERHEAD_BYTES,
+    validationError: validateField(name, value),
+  };
 }
 
 /**
  * What Go's servers refuse, and nothing else: etcd's clients have sent values that stricter rules do not know, like
  * `:authority: #initially=[127.0.0.1:2379]` (golang.org/x/net/http/httpguts).
  */
-function flawOf(name: string, value: string): string | undefined {
+function validateField(name: string, value: string): string | undefined {
   for (let i = 0; i < value.length; i++) {
     const code = value.charCodeAt(i);
     if ((code < 0x20 && code !== 0x09) || code === 0x7f) return `invalid value of header ${JSON.stringify(name)}`;

@@ -16,8 +16,8 @@ const CODE_BITS = [
   20, 24, 20, 21, 22, 21, 21, 23, 22, 22, 25, 25, 24, 24, 26, 23, 26, 27, 26, 26, 27, 27, 27, 27, 27, 28, 27, 27, 27, 27, 27, 26,
   30,
 ];
-const END_MARK = 256;
-const LONGEST = 30;
+const EOS_SYMBOL = 256;
+const MAX_CODE_BITS = 30;
 
 /**
  * Takes eight bits at a time through a tree of tables. An entry is a symbol and how many of the eight bits it took
@@ -28,44 +28,44 @@ const TABLES = decodingTables();
 function decodingTables(): Int16Array {
   const tables: number[] = Array.from({ length: 256 }, () => 0);
   let code = 0;
-  for (let bits = 1; bits <= LONGEST; bits++) {
+  for (let bits = 1; bits <= MAX_CODE_BITS; bits++) {
     for (let symbol = CODE_BITS.indexOf(bits); symbol >= 0; symbol = CODE_BITS.indexOf(bits, symbol + 1))
-      enter(tables, symbol, code++, bits);
+      insertCode(tables, symbol, code++, bits);
     code *= 2;
   }
   return new Int16Array(tables);
 }
 
-function enter(tables: number[], symbol: number, code: number, bits: number): void {
+function insertCode(tables: number[], symbol: number, code: number, bits: number): void {
   let table = 0;
-  let left = bits;
-  for (; left > 8; left -= 8) {
-    const at = table * 256 + (Math.floor(code / 2 ** (left - 8)) & 0xff);
-    if (tables[at] === 0) {
-      tables[at] = -tables.length / 256;
+  let remainingBits = bits;
+  for (; remainingBits > 8; remainingBits -= 8) {
+    const index = table * 256 + (Math.floor(code / 2 ** (remainingBits - 8)) & 0xff);
+    if (tables[index] === 0) {
+      tables[index] = -tables.length / 256;
       tables.length += 256;
       tables.fill(0, -256);
     }
-    table = -(tables[at] ?? 0);
+    table = -(tables[index] ?? 0);
   }
-  const first = table * 256 + ((code << (8 - left)) & 0xff);
-  tables.fill((symbol << 4) | left, first, first + (1 << (8 - left)));
+  const first = table * 256 + ((code << (8 - remainingBits)) & 0xff);
+  tables.fill((symbol << 4) | remainingBits, first, first + (1 << (8 - remainingBits)));
 }
 
 /** The most bytes that so many encoded ones can stand for. */
-export function decodedBytesMax(encoded: number): number {
+export function maxDecodedBytes(encoded: number): number {
   return Math.floor((encoded * 8) / 5);
 }
 
 /** Decodes [from, to) of `bytes` into `target`, which has to have room. Returns the length, or -1 if it is no valid code. */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number, target: Uint8Array): number {
-  assert(target.length >= decodedBytesMax(to - from), "the decoded symbol fits in the buffer");
+  assert(target.length >= maxDecodedBytes(to - from), "the decoded symbol fits in the buffer");
   let length = 0;
   let table = 0;
   let pending = 0;
   let bits = 0;
-  for (let at = from; at < to; at++) {
-    pending = ((pending << 8) | (bytes[at] ?? 0)) & 0xffff;
+  for (let index = from; index < to; index++) {
+    pending = ((pending << 8) | (bytes[index] ?? 0)) & 0xffff;
     bits += 8;
     while (bits >= 8) {
       const entry = TABLES[table * 256 + ((pending >> (bits - 8)) & 0xff)] ?? 0;
@@ -74,7 +74,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number, targe
         bits -= 8;
         continue;
       }
-      if (entry >> 4 === END_MARK) return -1;
+      if (entry >> 4 === EOS_SYMBOL) return -1;
       target[length++] = entry >> 4;
       bits -= entry & 0xf;
       table = 0;
@@ -86,16 +86,16 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number, targe
 /** The last bits: symbols that fit, then less than a byte of ones. */
 function decodeRest(table: number, pending: number, bits: number, target: Uint8Array, length: number): number {
   let end = length;
-  let left = bits;
+  let remainingBits = bits;
   let current = table;
-  while (left > 0) {
-    const entry = TABLES[current * 256 + ((pending << (8 - left)) & 0xff)] ?? 0;
-    if (entry < 0 || (entry & 0xf) > left) break;
-    if (entry >> 4 === END_MARK) return -1;
+  while (remainingBits > 0) {
+    const entry = TABLES[current * 256 + ((pending << (8 - remainingBits)) & 0xff)] ?? 0;
+    if (entry < 0 || (entry & 0xf) > remainingBits) break;
+    if (entry >> 4 === EOS_SYMBOL) return -1;
     target[end++] = entry >> 4;
-    left -= entry & 0xf;
+    remainingBits -= entry & 0xf;
     current = 0;
   }
-  const ones = (1 << left) - 1;
+  const ones = (1 << remainingBits) - 1;
   return current === 0 && (pending & ones) === ones ? end : -1;
 }

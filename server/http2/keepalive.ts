@@ -3,30 +3,30 @@
  * it has slept through is not held against anybody.
  */
 export class Keepalive {
-  readonly #silentTicksMax: number;
-  readonly #answerTicksMax: number;
+  readonly #maxSilentTicks: number;
+  readonly #maxAckTicks: number;
   #silentTicks = 0;
-  #hasAsked = false;
+  #hasPinged = false;
 
   /** Asks after `timeMs` of silence and gives up `timeoutMs` later. */
   constructor(timeMs: number, timeoutMs: number) {
-    this.#silentTicksMax = Math.max(1, Math.ceil(timeMs / 1000));
-    this.#answerTicksMax = Math.max(1, Math.ceil(timeoutMs / 1000));
+    this.#maxSilentTicks = Math.max(1, Math.ceil(timeMs / 1000));
+    this.#maxAckTicks = Math.max(1, Math.ceil(timeoutMs / 1000));
   }
 
   /** Something has come from the client. */
   onInput(): void {
     this.#silentTicks = 0;
-    this.#hasAsked = false;
+    this.#hasPinged = false;
   }
 
   /** A second has passed. */
-  tick(): "fine" | "ask" | "gone" {
+  tick(): "ok" | "ping" | "timed-out" {
     this.#silentTicks++;
-    if (this.#hasAsked) return this.#silentTicks > this.#answerTicksMax ? "gone" : "fine";
-    if (this.#silentTicks < this.#silentTicksMax) return "fine";
-    this.#hasAsked = true;
+    if (this.#hasPinged) return this.#silentTicks > this.#maxAckTicks ? "timed-out" : "ok";
+    if (this.#silentTicks < this.#maxSilentTicks) return "ok";
+    this.#hasPinged = true;
     this.#silentTicks = 0;
-    return "ask";
+    return "ping";
   }
 }

@@ -1,60 +1,60 @@
 import { bytesOf } from "../base/byte-string.ts";
 import type { ErrorCode } from "./error-code.ts";
-import { MAX_FRAME_BYTES, Flag, FRAME_HEAD_BYTES, FrameType, writeUint32 } from "./frame.ts";
+import { MAX_FRAME_BYTES, Flag, FRAME_HEADER_BYTES, FrameType, writeUint32 } from "./frame.ts";
 
 /** Payloads from this length on are handed over as they are instead of being copied. */
-const COPIED_BYTES_MAX = 4096;
-const FIRST_BYTES = 256;
-const NOTHING = new Uint8Array(0);
+const MAX_COPIED_BYTES = 4096;
+const INITIAL_BUFFER_BYTES = 256;
+const EMPTY = new Uint8Array(0);
 
 /** Frames that are ready to be sent, put together for one write. */
 export class Output {
   /** Bytes that wait to be taken. */
   length = 0;
   #parts: Uint8Array[] = [];
-  #buffer: Uint8Array = NOTHING;
+  #buffer: Uint8Array = EMPTY;
   #used = 0;
-  readonly #four = new Uint8Array(4);
+  readonly #uint32Scratch = new Uint8Array(4);
   /** The stream of the last frame, if that is one of DATA which can still grow, and where it begins. */
-  #dataStream = 0;
-  #dataAt = 0;
+  #dataStreamId = 0;
+  #dataFrameOffset = 0;
   /** What the last turn needed at once: the next one often needs as much. */
-  #expected = FIRST_BYTES;
+  #expectedBytes = INITIAL_BUFFER_BYTES;
 
   /** Writes a part of a body. Small parts that follow one another on a stream share a frame: a client pays for each. */
   data(streamId: number, payload: Uint8Array): void {
     const { length } = payload;
-    const isSmall = length <= COPIED_BYTES_MAX;
-    const sum = this.#used - this.#dataAt - FRAME_HEAD_BYTES + length;
-    if (this.#dataStream !== streamId || !isSmall || sum > MAX_FRAME_BYTES) {
+    const isSmall = length <= MAX_COPIED_BYTES;
+    const mergedLength = this.#used - this.#dataFrameOffset - FRAME_HEADER_BYTES + length;
+    if (this.#dataStreamId !== streamId || !isSmall || mergedLength > MAX_FRAME_BYTES) {
       this.frame(FrameType.DATA, 0, streamId, payload);
       if (!isSmall) return;
-      this.#dataStream = streamId;
-      this.#dataAt = this.#used - FRAME_HEAD_BYTES - length;
+      this.#dataStreamId = streamId;
+      this.#dataFrameOffset = this.#used - FRAME_HEADER_BYTES - length;
       return;
     }
     if (this.#used + length > this.#buffer.length) this.#grow(length);
     this.#buffer.set(payload, this.#used);
-    writeLength(this.#buffer, this.#dataAt, sum);
+    writeLength(this.#buffer, this.#dataFrameOffset, mergedLength);
     this.#used += length;
     this.length += length;
   }
 
   /** Writes one frame. The payload may not be changed afterwards. */
   frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
-    this.#dataStream = 0;
-    const isCopied = payload.length <= COPIED_BYTES_MAX;
-    const bytes = FRAME_HEAD_BYTES + (isCopied ? payload.length : 0);
+    this.#dataStreamId = 0;
+    const isCopied = payload.length <= MAX_COPIED_BYTES;
+    const bytes = FRAME_HEADER_BYTES + (isCopied ? payload.length : 0);
     if (this.#used + bytes > this.#buffer.length) this.#grow(bytes);
     const buffer = this.#buffer;
-    const at = this.#used;
-    writeLength(buffer, at, payload.length);
-    buffer[at + 3] = type;
-    buffer[at + 4] = flags;
-    writeUint32(buffer, at + 5, streamId);
-    if (isCopied) buffer.set(payload, at + FRAME_HEAD_BYTES);
+    const offset = this.#used;
+    writeLength(buffer, offset, payload.length);
+    buffer[offset + 3] = type;
+    buffer[offset + 4] = flags;
+    writeUint32(buffer, offset + 5, streamId);
+    if (isCopied) buffer.set(payload, offset + FRAME_HEADER_BYTES);
     this.#used += bytes;
-    this.length += FRAME_HEAD_BYTES + payload.length;
+    this.length += FRAME_HEADER_BYTES + payload.length;
     if (isCopied) return;
     this.#closePart();
     this.#parts.push(payload);
@@ -69,16 +69,16 @@ export class Output {
       return;
     }
     this.frame(FrameType.HEADERS, endStream, streamId, block.subarray(0, max));
-    for (let at = max; at < block.length; at += max) {
-      const flags = at + max >= block.length ? Flag.END_HEADERS : 0;
-      this.frame(FrameType.CONTINUATION, flags, streamId, block.subarray(at, at + max));
+    for (let offset = max; offset < block.length; offset += max) {
+      const flags = offset + max >= block.length ? Flag.END_HEADERS : 0;
+      this.frame(FrameType.CONTINUATION, flags, streamId, block.subarray(offset, offset + max));
     }
   }
 
   /** A frame whose payload is one number: WINDOW_UPDATE or RST_STREAM. */
-  number(type: number, streamId: number, value: number): void {
-    writeUint32(this.#four, 0, value);
-    this.frame(type, 0, streamId, this.#four);
+  uint32Frame(type: number, streamId: number, value: number): void {
+    writeUint32(this.#uint32Scratch, 0, value);
+    this.frame(type, 0, streamId, this.#uint32Scratch);
   }
 
   /** GOAWAY: streams after the last one are not handled; the text is for people. */
@@ -101,27 +101,27 @@ export class Output {
 
   /** A small part is copied out, so that the next one finds its memory there; a large one goes with it. */
   #closePart(): void {
-    this.#dataStream = 0;
+    this.#dataStreamId = 0;
     if (this.#used === 0) return;
-    this.#expected = this.#used;
-    const isSmall = this.#used <= COPIED_BYTES_MAX;
+    this.#expectedBytes = this.#used;
+    const isSmall = this.#used <= MAX_COPIED_BYTES;
     this.#parts.push(isSmall ? this.#buffer.slice(0, this.#used) : this.#buffer.subarray(0, this.#used));
-    if (!isSmall || this.#buffer.length > COPIED_BYTES_MAX) this.#buffer = NOTHING;
+    if (!isSmall || this.#buffer.length > MAX_COPIED_BYTES) this.#buffer = EMPTY;
     this.#used = 0;
   }
 
   #grow(bytes: number): void {
-    const least = Math.max(this.#used === 0 ? this.#expected : 0, this.#used + bytes);
-    let length = Math.max(FIRST_BYTES, this.#buffer.length * 2);
-    while (length < least) length *= 2;
+    const minLength = Math.max(this.#used === 0 ? this.#expectedBytes : 0, this.#used + bytes);
+    let length = Math.max(INITIAL_BUFFER_BYTES, this.#buffer.length * 2);
+    while (length < minLength) length *= 2;
     const buffer = new Uint8Array(length);
     buffer.set(this.#buffer.subarray(0, this.#used));
     this.#buffer = buffer;
   }
 }
 
-function writeLength(buffer: Uint8Array, at: number, length: number): void {
-  buffer[at] = length >>> 16;
-  buffer[at + 1] = length >>> 8;
-  buffer[at + 2] = length;
+function writeLength(buffer: Uint8Array, offset: number, length: number): void {
+  buffer[offset] = length >>> 16;
+  buffer[offset + 1] = length >>> 8;
+  buffer[offset + 2] = length;
 }

@@ -4,7 +4,7 @@ const MAX_STRIKES = 2;
 const IDLE_INTERVAL_MS = 2 * 60 * 60 * 1000;
 
 /** One connection's pings, judged as grpc-go judges them (internal/transport/http2_server.go, `handlePing`). */
-export class PingJudge {
+export class PingEnforcer {
   readonly #minIntervalMs: number;
   #lastMs = -Infinity;
   #lastProgress = 0;
@@ -16,7 +16,7 @@ export class PingJudge {
   }
 
   /** Whether this ping ends the connection. Pings between which there has been progress are never too many. */
-  isTooMuch(atMs: number, hasCalls: boolean, progress: number): boolean {
+  recordPing(atMs: number, hasCalls: boolean, progress: number): boolean {
     if (this.#minIntervalMs === 0) return false;
     const isEarly = atMs - this.#lastMs < (hasCalls ? this.#minIntervalMs : IDLE_INTERVAL_MS);
     this.#lastMs = atMs;

@@ -11,13 +11,13 @@ export class RequestHeaders {
   /** There were more than the list may hold. */
   readonly isTruncated: boolean;
   /** Why the request is malformed; undefined: it is not. */
-  readonly flaw: string | undefined;
+  readonly validationError: string | undefined;
 
   constructor(fields: readonly HeaderField[], isTruncated: boolean) {
     this.fields = fields;
     this.size = fields.reduce((sum, { size }) => sum + size, 0);
     this.isTruncated = isTruncated;
-    this.flaw = flawOf(fields);
+    this.validationError = validateFields(fields);
   }
 
   /** The value of a name in lower case; the first one if there are several. */
@@ -28,13 +28,13 @@ export class RequestHeaders {
 }
 
 /** As Go's servers judge a list of headers (golang.org/x/net/http2, `checkPseudos`); what is missing is the handler's affair. */
-function flawOf(fields: readonly HeaderField[]): string | undefined {
-  let regular = 0;
+function validateFields(fields: readonly HeaderField[]): string | undefined {
+  let regularCount = 0;
   for (let i = 0; i < fields.length; i++) {
-    const { name, flaw } = fields[i] as HeaderField;
-    if (flaw !== undefined) return flaw;
-    if (!name.startsWith(":")) regular++;
-    else if (regular > 0) return `pseudo header ${name} after a regular one`;
+    const { name, validationError } = fields[i] as HeaderField;
+    if (validationError !== undefined) return validationError;
+    if (!name.startsWith(":")) regularCount++;
+    else if (regularCount > 0) return `pseudo header ${name} after a regular one`;
     else if (!PSEUDO_NAMES.includes(name)) return `invalid pseudo header ${name}`;
     else for (let j = 0; j < i; j++) if (fields[j]?.name === name) return `duplicate pseudo header ${name}`;
   }

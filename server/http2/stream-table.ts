@@ -10,25 +10,25 @@ const SLOTS = 32;
  */
 export class StreamTable<Owner> {
   readonly #slots = Array.from<Stream<Owner> | undefined>({ length: SLOTS });
-  readonly #others = new ChurnMap<number, Stream<Owner>>();
-  #inSlots = 0;
+  readonly #overflow = new ChurnMap<number, Stream<Owner>>();
+  #usedSlots = 0;
 
   get size(): number {
-    return this.#inSlots + this.#others.size;
+    return this.#usedSlots + this.#overflow.size;
   }
 
   get(id: number): Stream<Owner> | undefined {
     const stream = this.#slots[slotOf(id)];
-    return stream?.id === id ? stream : this.#others.get(id);
+    return stream?.id === id ? stream : this.#overflow.get(id);
   }
 
   /** None with its id may be here. */
   add(stream: Stream<Owner>): void {
     const slot = slotOf(stream.id);
-    if (this.#slots[slot]) this.#others.set(stream.id, stream);
+    if (this.#slots[slot]) this.#overflow.set(stream.id, stream);
     else {
       this.#slots[slot] = stream;
-      this.#inSlots++;
+      this.#usedSlots++;
     }
   }
 
@@ -36,14 +36,14 @@ export class StreamTable<Owner> {
     const slot = slotOf(id);
     if (this.#slots[slot]?.id === id) {
       this.#slots[slot] = undefined;
-      this.#inSlots--;
-    } else this.#others.delete(id);
+      this.#usedSlots--;
+    } else this.#overflow.delete(id);
   }
 
   /** In no order. Streams may be deleted meanwhile, but not added. */
   *values(): Generator<Stream<Owner>> {
     for (const stream of this.#slots) if (stream) yield stream;
-    yield* this.#others.values();
+    yield* this.#overflow.values();
   }
 }
 

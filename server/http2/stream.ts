@@ -6,21 +6,21 @@ export class Stream<Owner> {
   /** For the handler alone. */
   owner: Owner | undefined;
   /** The client has sent all that it will. */
-  isRequestOver = false;
+  isRequestEnded = false;
   /** All of the answer has been handed over, though some of it may wait. */
-  isAnswerOver = false;
+  isResponseEnded = false;
   /** Bytes that the client takes before it has to be asked; negative after it has taken back what it had offered. */
   sendWindow: number;
   /** Bytes that the client may still send. */
   receiveWindow: number;
   /** Bytes that have been used up here and that the client has not been told of yet. */
-  unacknowledged = 0;
+  unacknowledgedBytes = 0;
 
   /** What waits for the client's windows or its turn; only `DataSender` touches it. */
-  waiting: Uint8Array[] | undefined;
+  waitingParts: Uint8Array[] | undefined;
   waitingBytes = 0;
   /** Bytes of the first part that have been sent. */
-  sentOfFirst = 0;
+  firstPartOffset = 0;
   /** What ends the answer after that; undefined: nothing yet. */
   trailers: readonly HeaderField[] | undefined;
 

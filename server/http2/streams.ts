@@ -9,7 +9,7 @@ import { Stream } from "./stream.ts";
 import { StreamTable } from "./stream-table.ts";
 
 /** Streams that have ended here before the client knew; what still comes for them is passed over. */
-const MAX_ABANDONED = 1000;
+const MAX_RECENTLY_RESET = 1000;
 
 /** The requests under way on a connection, and their answers. */
 export class Streams<Owner> {
@@ -22,11 +22,11 @@ export class Streams<Owner> {
   /** How far a client may be ahead of whoever reads a request. */
   readonly #windowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
-  #begun = 0;
+  #requestCount = 0;
   #open = new StreamTable<Owner>();
   /** Those that were open when the connection ended and have not been given up yet. */
   #closed = new StreamTable<Owner>();
-  readonly #abandoned = new Set<number>();
+  readonly #recentlyReset = new Set<number>();
 
   constructor(output: Output, events: RequestEvents<Owner>, windowBytes: number) {
     this.#output = output;
@@ -34,13 +34,13 @@ export class Streams<Owner> {
     this.#windowBytes = windowBytes;
     this.sender = new DataSender(output, this.encoder, {
       onSent: (stream) => events.onSent(stream),
-      onEnd: (stream) => this.#onAnswered(stream),
+      onEnd: (stream) => this.#onResponseWritten(stream),
     });
   }
 
   /** How many requests and frames of answers there have been: what a client is here for. */
   get progress(): number {
-    return this.#begun + this.sender.frames;
+    return this.#requestCount + this.sender.frames;
   }
 
   get size(): number {
@@ -51,15 +51,15 @@ export class Streams<Owner> {
     return this.#open.get(id);
   }
 
-  isAbandoned(id: number): boolean {
-    return this.#abandoned.has(id);
+  wasRecentlyReset(id: number): boolean {
+    return this.#recentlyReset.has(id);
   }
 
-  begin(id: number, isRequestOver: boolean): Stream<Owner> {
+  begin(id: number, isRequestEnded: boolean): Stream<Owner> {
     const stream = new Stream<Owner>(id, this.#clientWindowBytes, this.#windowBytes);
-    stream.isRequestOver = isRequestOver;
+    stream.isRequestEnded = isRequestEnded;
     this.#open.add(stream);
-    this.#begun++;
+    this.#requestCount++;
     return stream;
   }
 
@@ -79,17 +79,17 @@ export class Streams<Owner> {
   /** Ends an answer, with or without trailers. Without `respond` before it they are all of it. */
   end(stream: Stream<Owner>, trailers: readonly HeaderField[]): void {
     if (!this.#isOpen(stream)) return;
-    stream.isAnswerOver = true;
+    stream.isResponseEnded = true;
     this.sender.end(stream, trailers);
   }
 
   /** So much of a request's body has been dealt with, and the client may send as much again. */
-  consumed(stream: Stream<Owner>, bytes: number): void {
-    stream.unacknowledged += bytes;
-    if (stream.isRequestOver || stream.unacknowledged < this.#windowBytes / 2 || !this.#isOpen(stream)) return;
-    this.#output.number(FrameType.WINDOW_UPDATE, stream.id, stream.unacknowledged);
-    stream.receiveWindow += stream.unacknowledged;
-    stream.unacknowledged = 0;
+  markConsumed(stream: Stream<Owner>, bytes: number): void {
+    stream.unacknowledgedBytes += bytes;
+    if (stream.isRequestEnded || stream.unacknowledgedBytes < this.#windowBytes / 2 || !this.#isOpen(stream)) return;
+    this.#output.uint32Frame(FrameType.WINDOW_UPDATE, stream.id, stream.unacknowledgedBytes);
+    stream.receiveWindow += stream.unacknowledgedBytes;
+    stream.unacknowledgedBytes = 0;
   }
 
   /** Breaks a stream off; its handler is not told. */
@@ -102,22 +102,22 @@ export class Streams<Owner> {
   /** Answers a stream with nothing but an error. */
   refuse(id: number, code: ErrorCode): void {
     this.#open.delete(id);
-    if (this.#abandoned.size >= MAX_ABANDONED) {
-      const [oldest = 0] = this.#abandoned;
-      this.#abandoned.delete(oldest);
+    if (this.#recentlyReset.size >= MAX_RECENTLY_RESET) {
+      const [oldest = 0] = this.#recentlyReset;
+      this.#recentlyReset.delete(oldest);
     }
-    this.#abandoned.add(id);
-    this.#output.number(FrameType.RST_STREAM, id, code);
+    this.#recentlyReset.add(id);
+    this.#output.uint32Frame(FrameType.RST_STREAM, id, code);
   }
 
   /** Breaks a stream off for what its client does, or does not. */
-  breakOff(stream: Stream<Owner>, code: ErrorCode): void {
+  abort(stream: Stream<Owner>, code: ErrorCode): void {
     this.reset(stream, code);
     this.#events.onReset(stream);
   }
 
   /** The client does not want a stream any more, or is gone. */
-  giveUp(stream: Stream<Owner>): void {
+  cancel(stream: Stream<Owner>): void {
     this.#open.delete(stream.id);
     this.sender.drop(stream);
     this.#events.onReset(stream);
@@ -131,12 +131,12 @@ export class Streams<Owner> {
   }
 
   /** Gives up so many of the streams that were open in the end; whether there are more. */
-  giveUpClosed(max: number): boolean {
+  cancelClosed(max: number): boolean {
     let left = max;
     for (const stream of this.#closed.values()) {
       if (left-- === 0) return true;
       this.#closed.delete(stream.id);
-      this.giveUp(stream);
+      this.cancel(stream);
     }
     return false;
   }
@@ -148,7 +148,7 @@ export class Streams<Owner> {
     for (const stream of this.#open.values()) {
       if (stream.sendWindow + change > MAX_WINDOW_BYTES)
         throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "window too large");
-      this.sender.widen(stream, change);
+      this.sender.adjustWindow(stream, change);
     }
   }
 
@@ -157,8 +157,8 @@ export class Streams<Owner> {
   }
 
   /** An answer's last frame is written. A client that is still sending is told that nobody listens. */
-  #onAnswered(stream: Stream<Owner>): void {
-    if (stream.isRequestOver) this.#open.delete(stream.id);
+  #onResponseWritten(stream: Stream<Owner>): void {
+    if (stream.isRequestEnded) this.#open.delete(stream.id);
     else this.refuse(stream.id, ErrorCode.NO_ERROR);
     this.#events.onSent(stream);
   }

@@ -35,9 +35,9 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
 
   /** Sets or changes the time of an item that has been added. */
   schedule(item: T, dueMs: number): void {
-    if (this.isScheduled(item)) return this.#settle(item, dueMs, item[this.#field]);
+    if (this.isScheduled(item)) return this.#sift(item, dueMs, item[this.#field]);
     this.#place(this.unscheduled as T, item[this.#field]);
-    this.#settle(item, dueMs, this.#dueMs.push(dueMs) - 1);
+    this.#sift(item, dueMs, this.#dueMs.push(dueMs) - 1);
   }
 
   unscheduleAll(): void {
@@ -49,7 +49,7 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
     if (this.isScheduled(item)) {
       const dueMs = this.#dueMs.pop() as number;
       const end = this.#dueMs.length;
-      if (gap < end) this.#settle(this.#items[end] as T, dueMs, gap);
+      if (gap < end) this.#sift(this.#items[end] as T, dueMs, gap);
       gap = end;
     }
     const last = this.#items.pop() as T;
@@ -62,23 +62,24 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
     while (due.length < limit && (this.#dueMs[0] ?? Infinity) <= nowMs) {
       const item = this.#items[0] as T;
       due.push(item);
-      this.#settle(item, nowMs + repeatMs, 0);
+      this.#sift(item, nowMs + repeatMs, 0);
     }
     return due;
   }
 
   /** Moves a gap in the heap up or down to where the item belongs, and puts the item there. */
-  #settle(item: T, dueMs: number, gap: number): void {
+  #sift(item: T, dueMs: number, gap: number): void {
     const times = this.#dueMs;
-    let at = gap;
-    while (at > 0 && dueMs < (times[(at - 1) >> 1] as number)) at = this.#fill(at, (at - 1) >> 1);
-    for (let child = 2 * at + 1; child < times.length; child = 2 * at + 1) {
+    let position = gap;
+    while (position > 0 && dueMs < (times[(position - 1) >> 1] as number))
+      position = this.#fill(position, (position - 1) >> 1);
+    for (let child = 2 * position + 1; child < times.length; child = 2 * position + 1) {
       if (child + 1 < times.length && (times[child + 1] as number) < (times[child] as number)) child++;
       if ((times[child] as number) >= dueMs) break;
-      at = this.#fill(at, child);
+      position = this.#fill(position, child);
     }
-    times[at] = dueMs;
-    this.#place(item, at);
+    times[position] = dueMs;
+    this.#place(item, position);
   }
 
   /** Fills a gap with another item, and returns the new gap. */
@@ -88,8 +89,8 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
     return from;
   }
 
-  #place(item: T, at: number): void {
-    this.#items[at] = item;
-    (item as Record<Field, number>)[this.#field] = at;
+  #place(item: T, position: number): void {
+    this.#items[position] = item;
+    (item as Record<Field, number>)[this.#field] = position;
   }
 }

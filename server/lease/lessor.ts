@@ -11,7 +11,7 @@ import { keyUnits, Pace } from "../base/pace.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { KeyVerdicts } from "./key-verdicts.ts";
+import { LeasePermissionCache } from "./key-verdicts.ts";
 import { LeaseMemory } from "./lease-memory.ts";
 import { decodeLease, encodeLease, leaseKey } from "./lease-record.ts";
 import type { LeaseRecord } from "./lease-record.ts";
@@ -37,7 +37,7 @@ interface Lease {
   /** Those that are attached. Undefined: there has been none. */
   keys: LargeMap<true> | undefined;
   /** Since somebody asked first. */
-  verdicts: KeyVerdicts | undefined;
+  permissionCache: LeasePermissionCache | undefined;
 }
 
 /** What a keep-alive comes to. */
@@ -101,7 +101,7 @@ export class Lessor {
     const { id, ttlSeconds, remainingTtlSeconds } = decodeLease(row);
     const lease = newLease(id, Math.max(ttlSeconds, this.#options.minTtlSeconds), remainingTtlSeconds);
     this.#add(lease);
-    this.#options.sizes.added(rowBytes(lease));
+    this.#options.sizes.addRows(rowBytes(lease));
   }
 
   /** Throws lease-not-found for id 0, lease-ttl-too-large, lease-exist. The TTL is raised to the minimum. */
@@ -118,42 +118,42 @@ export class Lessor {
       this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_MS);
     }
     this.#options.buffer.put("lease", leaseKey(id), row);
-    this.#options.sizes.added(size);
+    this.#options.sizes.addRows(size);
     return lease;
   }
 
   /** Throws lease-not-found. Its keys are deleted before; what is still attached is let go. */
   revoke(id: LeaseId): void {
-    const lease = this.#must(id);
-    for (const key of this.namesOf(id)) this.detach(key);
+    const lease = this.#requireLease(id);
+    for (const key of this.attachedKeys(id)) this.detach(key);
     if (lease.keys) this.memory.countKeySet(-1);
     this.memory.countLease(-1);
     this.#leases.delete(id);
     this.#expiries.remove(lease);
     this.#checkpoints.remove(lease);
     this.#options.buffer.delete("lease", leaseKey(id));
-    this.#options.sizes.removed(rowBytes(lease));
+    this.#options.sizes.removeRow(rowBytes(lease));
   }
 
   /** From the log: what the primary says that is left of leases. Ends at one that does not exist, as etcd does: then false. */
-  noteCheckpoints(checkpoints: readonly Checkpoint[], nowMs: number): boolean {
+  applyCheckpoints(checkpoints: readonly Checkpoint[], nowMs: number): boolean {
     const { buffer, persistCheckpoints } = this.#options;
-    const noted: { readonly lease: Lease; readonly remainingTtlSeconds: number; readonly row: Uint8Array }[] = [];
+    const updates: { readonly lease: Lease; readonly remainingTtlSeconds: number; readonly row: Uint8Array }[] = [];
     for (const { id, remainingTtlSeconds } of checkpoints) {
       const lease = this.#leases.get(id);
       if (!lease) break;
-      noted.push({ lease, remainingTtlSeconds, row: encodeLease({ ...lease, remainingTtlSeconds }) });
+      updates.push({ lease, remainingTtlSeconds, row: encodeLease({ ...lease, remainingTtlSeconds }) });
     }
     // Nothing can fail any more, as with `grant`.
-    for (const { lease, remainingTtlSeconds, row } of noted) {
+    for (const { lease, remainingTtlSeconds, row } of updates) {
       if (persistCheckpoints) buffer.put("lease", leaseKey(lease.id), row);
       if (this.#isPrimary) {
-        this.#inherit(lease);
+        this.#scheduleInherited(lease);
         this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_MS);
       }
       lease.remainingTtlSeconds = remainingTtlSeconds;
     }
-    return noted.length === checkpoints.length;
+    return updates.length === checkpoints.length;
   }
 
   lookup(id: LeaseId): LeaseRecord | undefined {
@@ -166,7 +166,7 @@ export class Lessor {
   }
 
   /** Attached keys, in no order. */
-  namesOf(id: LeaseId): readonly ByteString[] {
+  attachedKeys(id: LeaseId): readonly ByteString[] {
     return [...(this.#leases.get(id)?.keys?.keys() ?? [])];
   }
 
@@ -174,7 +174,7 @@ export class Lessor {
   *keysOf(id: LeaseId): Slices<readonly Uint8Array[]> {
     const keys: Uint8Array[] = [];
     const pace = new Pace();
-    for (const name of this.namesOf(id)) {
+    for (const name of this.attachedKeys(id)) {
       keys.push(bytesOf(name));
       if (pace.isDue(keyUnits(name.length))) yield;
     }
@@ -182,11 +182,11 @@ export class Lessor {
   }
 
   /** Throws what `check` throws for an attached key, which is looked at once for each `judge` (see KeyVerdicts). */
-  checkKeys(id: LeaseId, judge: string, check: (key: ByteString) => void): void {
+  checkKeys(id: LeaseId, cacheKey: string, check: (key: ByteString) => void): void {
     const lease = this.#leases.get(id);
     if (!lease?.keys) return;
-    lease.verdicts ??= new KeyVerdicts();
-    lease.verdicts.check(lease.keys, judge, check);
+    lease.permissionCache ??= new LeasePermissionCache();
+    lease.permissionCache.check(lease.keys, cacheKey, check);
   }
 
   /** Takes the key from its former lease. A lease that does not exist is noted, but never expires. */
@@ -198,7 +198,7 @@ export class Lessor {
     if (!lease) return;
     if (!lease.keys) this.memory.countKeySet(1);
     (lease.keys ??= new LargeMap()).set(key, true);
-    lease.verdicts?.onAttached(key);
+    lease.permissionCache?.onAttached(key);
   }
 
   detach(key: ByteString): void {
@@ -210,7 +210,7 @@ export class Lessor {
     this.memory.countKey(-1, key.length, keys?.delete(key) ? keys.size : 0);
   }
 
-  *changing(work: Slices<void>): Slices<void> {
+  *updateInSlices(work: Slices<void>): Slices<void> {
     this.#isChanging = true;
     yield* work;
     this.#isChanging = false;
@@ -235,7 +235,8 @@ export class Lessor {
 
   /** Schedules some of the leases that existed at the promotion. */
   scheduleSlice(): void {
-    for (let i = 0; i < SLICE_LEASES && this.hasUnscheduled; i++) this.#inherit(must(this.#expiries.unscheduled));
+    for (let i = 0; i < SLICE_LEASES && this.hasUnscheduled; i++)
+      this.#scheduleInherited(must(this.#expiries.unscheduled));
   }
 
   /** This member leads no more: nothing expires here. */
@@ -263,7 +264,7 @@ export class Lessor {
   remainingMs(id: LeaseId, nowMs: number): number | undefined {
     const lease = this.#leases.get(id);
     if (!lease) return undefined;
-    return this.#isPrimary ? Math.max(0, this.#expiryMs(lease) - nowMs) : leftSeconds(lease) * 1000;
+    return this.#isPrimary ? Math.max(0, this.#expiryMs(lease) - nowMs) : effectiveTtlSeconds(lease) * 1000;
   }
 
   /** Leases to revoke now, the earliest first; each is reported again some seconds later until it is gone. */
@@ -276,8 +277,8 @@ export class Lessor {
     return this.#checkpoints
       .takeDue(nowMs, limit, CHECKPOINT_MS)
       .map((lease) => ({ lease, left: Math.ceil((this.#expiryMs(lease) - nowMs) / 1000) }))
-      .filter(({ lease, left }) => left > 0 && left < lease.ttlSeconds)
-      .map(({ lease, left }) => ({ id: lease.id, remainingTtlSeconds: left }));
+      .filter(({ lease, left: remainingSeconds }) => remainingSeconds > 0 && remainingSeconds < lease.ttlSeconds)
+      .map(({ lease, left: remainingSeconds }) => ({ id: lease.id, remainingTtlSeconds: remainingSeconds }));
   }
 
   /** All leases, soonest expiry first. */
@@ -296,14 +297,14 @@ export class Lessor {
 
   /** When a lease expires, on the monotonic clock. Only the primary may call it. */
   #expiryMs(lease: Lease): number {
-    this.#inherit(lease);
+    this.#scheduleInherited(lease);
     return lease.expiryMs + this.#pausedMs;
   }
 
   /** Schedules a lease that existed at the promotion, unless that has been done. */
-  #inherit(lease: Lease): void {
+  #scheduleInherited(lease: Lease): void {
     if (this.#expiries.isScheduled(lease)) return;
-    lease.expiryMs = this.#spreader.nextExpiryMs(leftSeconds(lease));
+    lease.expiryMs = this.#spreader.nextExpiryMs(effectiveTtlSeconds(lease));
     this.#expiries.schedule(lease, lease.expiryMs);
     this.#checkpoints.schedule(lease, this.#promotedMs + CHECKPOINT_MS);
   }
@@ -313,7 +314,7 @@ export class Lessor {
     this.#expiries.schedule(lease, lease.expiryMs);
   }
 
-  #must(id: LeaseId): Lease {
+  #requireLease(id: LeaseId): Lease {
     const lease = this.#leases.get(id);
     if (!lease) throw new DomainError("lease-not-found");
     return lease;
@@ -329,11 +330,11 @@ function newLease(id: LeaseId, ttlSeconds: number, remainingTtlSeconds: number):
     expiryPosition: 0,
     checkpointPosition: 0,
     keys: undefined,
-    verdicts: undefined,
+    permissionCache: undefined,
   };
 }
 
-function leftSeconds(lease: Lease): number {
+function effectiveTtlSeconds(lease: Lease): number {
   return lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
 }
 

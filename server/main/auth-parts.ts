@@ -5,15 +5,15 @@ import { WorkerPasswordHasher } from "../host/credentials/password-hasher.ts";
 import type { Logger } from "../ports/logger.ts";
 
 /** How users prove who they are, as configured. Rejects with the key file that is wrong. */
-export async function authParts(config: Config, logger: Logger): Promise<ServiceAuth> {
+export async function createServiceAuth(config: Config, logger: Logger): Promise<ServiceAuth> {
   return {
     hasher: new WorkerPasswordHasher(config.bcryptCost),
-    tokens: await tokensOf(config, logger),
+    tokens: await createTokenProvider(config, logger),
     trustsCertificates: config.clientTls.clientCertAuth,
   };
 }
 
-async function tokensOf({ authToken }: Config, logger: Logger): Promise<ServiceAuth["tokens"]> {
+async function createTokenProvider({ authToken }: Config, logger: Logger): Promise<ServiceAuth["tokens"]> {
   switch (authToken.kind) {
     case "none":
       return { kind: "none" };

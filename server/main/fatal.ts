@@ -18,11 +18,11 @@ export function handleFailures(logger: Logger): FailureHandling {
   const onFatal = (error: unknown): void => {
     exitWith(error, logger);
   };
-  const endOrFail = (error: unknown): void => {
-    if (!guard.endWorkOf(error)) onFatal(error);
+  const onUncaught = (error: unknown): void => {
+    if (!guard.failCurrentWork(error)) onFatal(error);
   };
-  process.on("uncaughtException", endOrFail);
-  process.on("unhandledRejection", endOrFail);
+  process.on("uncaughtException", onUncaught);
+  process.on("unhandledRejection", onUncaught);
   return { onFatal, guard };
 }
 

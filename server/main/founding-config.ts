@@ -1,8 +1,8 @@
 import { Resolver } from "node:dns/promises";
 import type { Config } from "../config/config.ts";
-import type { DnsDiscovery, FolderDiscovery, RegistryDiscovery } from "../config/discovery.ts";
+import type { DnsDiscoveryConfig, V2DiscoveryConfig, V3DiscoveryConfig } from "../config/discovery.ts";
 import { formatInitialCluster, parseInitialCluster } from "../config/initial-cluster.ts";
-import { addressOf } from "../host/address-of.ts";
+import { resolveAddress } from "../host/address-of.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { BootstrapError, newClusterIdentity } from "../volume/bootstrap.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -17,31 +17,31 @@ import { V2KeysClient } from "../discovery/v2-keys-client.ts";
  * The configuration with all founding members, asked for where the flags do not list them. To be called only while the
  * data dir is empty: later the members are what the log says.
  */
-export async function foundingConfig(config: Config, logger: Logger): Promise<Config> {
+export async function bootstrapConfig(config: Config, logger: Logger): Promise<Config> {
   const { discovery } = config;
   switch (discovery?.kind) {
     case undefined:
       return config;
     case "dns":
-      return withMembers(config, await fromDns(config, discovery, logger));
-    case "registry":
+      return withMembers(config, await discoverFromDns(config, discovery, logger));
+    case "v3":
       // A member that joins a running cluster is told by its members who they are.
       if (config.initialClusterState === "existing") return config;
-      return withMembers(config, await fromRegistry(config, discovery, logger));
-    case "folder":
+      return withMembers(config, await discoverFromRegistry(config, discovery, logger));
+    case "v2":
       if (config.initialClusterState === "existing") {
         throw new BootstrapError("discovery URL should not be set when joining existing initial cluster");
       }
-      return withMembers(config, await fromFolder(config, discovery, logger));
+      return withMembers(config, await discoverFromV2(config, discovery, logger));
   }
 }
 
-async function fromRegistry(config: Config, discovery: RegistryDiscovery, logger: Logger): Promise<string> {
+async function discoverFromRegistry(config: Config, discovery: V3DiscoveryConfig, logger: Logger): Promise<string> {
   logger.info("Bootstrapping cluster using v3 discovery.", {
     "discovery-token": discovery.token,
     "discovery-endpoints": discovery.endpoints.join(","),
   });
-  const { memberId, peers } = selfIn(config);
+  const { memberId, peers } = localRegistration(config);
   // With a client of gRPC, which no other start needs.
   const { RegistryClient } = await import("../discovery/registry-client.ts");
   const registry = new RegistryClient(discovery);
@@ -53,24 +53,28 @@ async function fromRegistry(config: Config, discovery: RegistryDiscovery, logger
   }
 }
 
-async function fromFolder(config: Config, { url, proxy }: FolderDiscovery, logger: Logger): Promise<string> {
+async function discoverFromV2(config: Config, { url, proxy }: V2DiscoveryConfig, logger: Logger): Promise<string> {
   logger.warn("V2 discovery is deprecated!");
   const keys = new V2KeysClient(url, proxy);
   if (keys.proxy !== undefined) logger.info("running proxy with discovery", { "proxy-url": keys.proxy });
   try {
-    return await joinV2Discovery({ keys, folder: keys.folder, ...selfIn(config), clock: nodeClock, logger });
+    return await joinV2Discovery({ keys, folder: keys.folder, ...localRegistration(config), clock: nodeClock, logger });
   } finally {
     keys.close();
   }
 }
 
 /** The id follows from this member's own URLs and the token, so it is the same alone and among the others. */
-function selfIn(config: Config): { readonly memberId: bigint; readonly peers: string } {
+function localRegistration(config: Config): { readonly memberId: bigint; readonly peers: string } {
   const { selfId: memberId } = newClusterIdentity(nodeConfig(config).cluster);
   return { memberId, peers: formatInitialCluster(config.initialCluster) };
 }
 
-async function fromDns(config: Config, { domain, serviceName }: DnsDiscovery, logger: Logger): Promise<string> {
+async function discoverFromDns(
+  config: Config,
+  { domain, serviceName }: DnsDiscoveryConfig,
+  logger: Logger,
+): Promise<string> {
   const { name: selfName, initialAdvertisePeerUrls: advertised } = config;
   try {
     return await dnsMembers({ domain, serviceName, selfName, advertised, resolver: systemResolver(), logger });
@@ -84,7 +88,7 @@ function systemResolver(): NameResolver {
   const resolver = new Resolver();
   return {
     srv: (name) => resolver.resolveSrv(name),
-    address: addressOf,
+    address: resolveAddress,
   };
 }
 

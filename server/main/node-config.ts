@@ -3,7 +3,7 @@ import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
 import { memoryLimits, storeLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
-import { callersMs } from "./listeners/early-peers.ts";
+import { peerDialWindowMs } from "./listeners/early-peers.ts";
 
 /** Reading so many records takes a start more than a second. */
 const SAVED_INDEX_RECORDS = 200_000;
@@ -33,7 +33,7 @@ export function nodeConfig(config: Config): NodeConfig {
     tickMs: config.heartbeatIntervalMs,
     electionTicks: Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs),
     preVote: config.preVote,
-    callersMs: callersMs(config),
+    callersMs: peerDialWindowMs(config),
     snapshotCount: config.snapshotCount,
     snapshotCatchUpEntries: config.snapshotCatchupEntries,
     logBytes,

@@ -7,8 +7,8 @@ import { notifyReady } from "../host/notify-ready.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
-import { refuseForeignData } from "../volume/data-survey.ts";
-import { authParts } from "./auth-parts.ts";
+import { rejectForeignData } from "../volume/data-survey.ts";
+import { createServiceAuth } from "./auth-parts.ts";
 import { ClientHttp } from "./listeners/client-http.ts";
 import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
 import { PeerServer } from "./listeners/peer-server.ts";
@@ -16,9 +16,9 @@ import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
 import { nodeIdentity } from "./node-identity.ts";
 import { startFields } from "./start-fields.ts";
-import { dataFolderOf, startMember } from "./start-member.ts";
-import { tlsOf } from "./listeners/tls.ts";
-import { tracerOf } from "./tracer-of.ts";
+import { resolveDataFolder, startMember } from "./start-member.ts";
+import { setUpTls } from "./listeners/tls.ts";
+import { createTracer } from "./tracer-of.ts";
 import { onShutdownSignal } from "./signals.ts";
 
 /** Running calls may take this long to end after a signal: etcd's request timeout. */
@@ -30,14 +30,14 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
   logger.info("starting an etcd-compatible server", startFields(config));
   try {
     // First, because --auto-tls writes its certificates into the data dir.
-    await refuseForeignData(nodeDisk, dataFolderOf(config));
+    await rejectForeignData(nodeDisk, resolveDataFolder(config));
     const metrics = prometheusMetrics();
     registerBugMetrics(guard, metrics);
     const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, peer: peerTls } = await tlsOf(config, logger);
+    const { clientServer, peer: peerTls } = await setUpTls(config, logger);
     const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
-    const auth = await authParts(config, logger);
-    const tracer = await tracerOf(config, logger);
+    const auth = await createServiceAuth(config, logger);
+    const tracer = await createTracer(config, logger);
     // Bound before the disk is touched: a used port must not leave half a data dir behind.
     await peerServer.listen();
     await clientPort.listen(clientServer);

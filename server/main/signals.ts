@@ -1,9 +1,9 @@
 /** What the launcher says of SIGHUP, which Node takes back into its own hands before anybody could look: `ignored`, or `default`. */
-const HANGUP_VARIABLE = "KVORUM_SIGHUP";
+const SIGHUP_VARIABLE = "KVORUM_SIGHUP";
 
 /** Whether the process is known to have been started with SIGHUP ignored. */
 export function isUnderNohup(): boolean {
-  return process.env[HANGUP_VARIABLE] === "ignored";
+  return process.env[SIGHUP_VARIABLE] === "ignored";
 }
 
 /**
@@ -12,7 +12,7 @@ export function isUnderNohup(): boolean {
  * known, and a member that lives on does less harm.
  */
 export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
-  if (process.env[HANGUP_VARIABLE] !== "default") process.on("SIGHUP", () => undefined);
+  if (process.env[SIGHUP_VARIABLE] !== "default") process.on("SIGHUP", () => undefined);
   let isStopping = false;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.on(signal, () => {

@@ -6,7 +6,7 @@ import type { LogFields } from "../ports/logger.ts";
 /** What the first line of a member's log says, under the names of the etcd that it stands in for. */
 export function startFields(config: Config): LogFields {
   const { compatibility, discovery } = config;
-  const v2 = discovery?.kind === "folder" ? discovery : undefined;
+  const v2 = discovery?.kind === "v2" ? discovery : undefined;
   return {
     "etcd-version": compatibility.version,
     "kvorum-version": KVORUM_VERSION,
@@ -18,8 +18,8 @@ export function startFields(config: Config): LogFields {
     [compatibility.localAddressField]: memberLocalAddress(config) ?? "",
     "quota-backend-bytes": config.quotaBackendBytes,
     ...(compatibility.logsV2Discovery && {
-      "discovery-url": withoutLogin(v2?.url ?? ""),
-      "discovery-proxy": withoutLogin(v2?.proxy ?? ""),
+      "discovery-url": withoutCredentials(v2?.url ?? ""),
+      "discovery-proxy": withoutCredentials(v2?.proxy ?? ""),
     }),
     // Nothing else is served; who looks for it in the log of a start finds it.
     "v2-deprecation": "write-only",
@@ -27,6 +27,6 @@ export function startFields(config: Config): LogFields {
 }
 
 /** A URL may hold a password, and that of a proxy needs no scheme. */
-function withoutLogin(url: string): string {
+function withoutCredentials(url: string): string {
   return url.replace(/^(\w+:\/\/)?.*@/, "$1");
 }

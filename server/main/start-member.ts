@@ -2,7 +2,7 @@ import { join, resolve } from "node:path";
 import type { Config } from "../config/config.ts";
 import { memberLocalAddress } from "../config/member-local-address.ts";
 import { verifyBootstrap } from "../config/verify-bootstrap.ts";
-import { addressOf } from "../host/address-of.ts";
+import { resolveAddress } from "../host/address-of.ts";
 import { cryptoRandom } from "../host/crypto-random.ts";
 import { openLeveldownStore } from "../host/leveldb/leveldown-store.ts";
 import { memberClock, nodeClock } from "../host/node-clock.ts";
@@ -13,10 +13,10 @@ import { diskWithReserve, ReservedSpace, releaseReservedSpace } from "../host/di
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../volume/bootstrap.ts";
 import { dataFolder, type DataFolder } from "../volume/data-folder.ts";
-import { knowsItsMembers } from "../volume/data-survey.ts";
+import { hasStoredMembership } from "../volume/data-survey.ts";
 import type { Node } from "../node/node.ts";
-import type { NodeWorld } from "../node/node-options.ts";
-import { NodeTallies } from "../replica/node-tallies.ts";
+import type { NodeDependencies } from "../node/node-options.ts";
+import { NodeStats } from "../replica/node-tallies.ts";
 import { sameUrlsByAddress, type SameUrls } from "../volume/same-urls.ts";
 import { startNode } from "../node/start-node.ts";
 import type { DiskLock } from "../ports/disk.ts";
@@ -25,7 +25,7 @@ import type { Logger } from "../ports/logger.ts";
 import { peerCalls } from "../transport/peer-calls.ts";
 import { PeerClient } from "../transport/peer-client.ts";
 import { earlyPeers } from "./listeners/early-peers.ts";
-import { foundingConfig } from "./founding-config.ts";
+import { bootstrapConfig } from "./founding-config.ts";
 import type { PeerServer } from "./listeners/peer-server.ts";
 import { nodeConfig } from "./node-config.ts";
 import { RemovedError } from "./removed-error.ts";
@@ -35,7 +35,7 @@ import { slowApplyText } from "./slow-requests.ts";
 import { swappedDataAdvice } from "./swapped-data.ts";
 
 /** How long a connection to a peer may take, as in etcd: this, and the time of an election. */
-const DIAL_MS = 1000;
+const BASE_DIAL_TIMEOUT_MS = 1000;
 
 export interface MemberOptions {
   readonly config: Config;
@@ -51,15 +51,15 @@ export interface MemberOptions {
 export interface Supervision {
   /** Who the member has to be if it joins a running cluster. */
   readonly joinsAs: MemberIdentity | undefined;
-  readonly lock: NodeWorld["lock"];
-  readonly beforeTakingPart: (member: MemberIdentity) => Promise<void>;
+  readonly lock: NodeDependencies["lock"];
+  readonly beforeParticipating: (member: MemberIdentity) => Promise<void>;
   /** The cluster has removed this member; without supervision that ends the process. */
   readonly onRemoved: () => void;
 }
 
 /** Starts the member of this process over the real disk, clock and network. */
 export async function startMember({
-  config: given,
+  config: providedConfig,
   logger,
   peerServer,
   peerTls,
@@ -67,22 +67,28 @@ export async function startMember({
   supervision,
 }: MemberOptions): Promise<Node> {
   const clock = memberClock;
-  const folder = dataFolderOf(given);
+  const folder = resolveDataFolder(providedConfig);
   // Before anybody is told of a new member: the log may only be missing.
-  const isFounded = await knowsItsMembers(nodeDisk, folder);
-  const sameUrls = sameUrlsByAddress({ addressOf, clock, logger });
-  const config = isFounded ? known(given, folder.wal, logger) : await found(given, logger, sameUrls);
+  const isBootstrapped = await hasStoredMembership(nodeDisk, folder);
+  const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock, logger });
+  const config = isBootstrapped
+    ? ignoreDiscovery(providedConfig, folder.wal, logger)
+    : await prepareBootstrap(providedConfig, logger, sameUrls);
   // As in etcd, a later start knows the members from its log and asks for their own names.
-  const serverName = isFounded ? undefined : peerServerName(config);
+  const serverName = isBootstrapped ? undefined : peerServerName(config);
   const { cluster, ...rest } = nodeConfig(config);
-  const tallies = talliesOf(config, logger);
-  const localAddress = localAddressOf(config, logger);
-  const spare = new ReservedSpace(nodeDisk, given.walDir ? [folder.member, folder.wal] : [folder.member], logger);
-  const disk = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, spare);
+  const stats = createStats(config, logger);
+  const localAddress = chooseLocalAddress(config, logger);
+  const reservedSpace = new ReservedSpace(
+    nodeDisk,
+    providedConfig.walDir ? [folder.member, folder.wal] : [folder.member],
+    logger,
+  );
+  const disk = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, reservedSpace);
   const tls = withServerName(peerClientTls(peerTls, logger), serverName);
-  const dialTimeoutMs = DIAL_MS + given.electionTimeoutMs;
+  const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + providedConfig.electionTimeoutMs;
   const callClient = new PeerClient({ tls, security: peerTls.security, localAddress, clock, dialTimeoutMs });
-  const care = { spare, onUnreadable: onFatal };
+  const storeOptions = { reservedSpace, onUnreadable: onFatal };
   const settings = {
     localPeerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
     electionTimeoutMs: config.electionTimeoutMs,
@@ -94,8 +100,8 @@ export async function startMember({
   const node = await startNode(
     { ...rest, cluster: { ...cluster, joinsAs: supervision?.joinsAs } },
     {
-      disk: measuredDisk(disk, folder.wal, tallies.log),
-      tallies,
+      disk: measuredDisk(disk, folder.wal, stats.log),
+      stats,
       folder,
       clock,
       clientClock: nodeClock,
@@ -104,12 +110,12 @@ export async function startMember({
       random: cryptoRandom,
       sameUrls,
       // A store that is being made of a received database is not worth the spare room.
-      openStore: (path) => openLeveldownStore(path, path.startsWith(folder.snapshots) ? undefined : care),
+      openStore: (path) => openLeveldownStore(path, path.startsWith(folder.snapshots) ? undefined : storeOptions),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
-      beforeTakingPart: supervision?.beforeTakingPart,
+      beforeParticipating: supervision?.beforeParticipating,
       // Under the operator a permit says whether a cluster may be founded.
       earlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
-      callsFrom: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
+      createPeerCalls: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
       openLog: await peerServer.prepare(settings),
       onRemoved(advice) {
         logger.warn("server has been removed", { error: "the member has been permanently removed from the cluster" });
@@ -121,13 +127,13 @@ export async function startMember({
   const urls = config.initialAdvertisePeerUrls.map((url) => url.text);
   const advice = swappedDataAdvice(node.machine.membership.members, node.selfId, urls);
   if (advice !== undefined) logger.error(advice);
-  spare.hold();
+  reservedSpace.reserve();
   await watchFolders([folder.member, folder.wal], logger);
   return node;
 }
 
 /** The member's folders as absolute paths, because they are stored and appear in messages. */
-export function dataFolderOf({ dataDir, walDir }: Config): DataFolder {
+export function resolveDataFolder({ dataDir, walDir }: Config): DataFolder {
   return dataFolder(resolve(dataDir), walDir && resolve(walDir));
 }
 
@@ -136,21 +142,21 @@ export function dataFolderOf({ dataDir, walDir }: Config): DataFolder {
  * follows: they have what the last process kept back.
  */
 export async function lockFolder(folder: string, logger: Logger): Promise<DiskLock> {
-  const take = (): Promise<DiskLock> => nodeDisk.lock(join(folder, "lock"));
-  const yieldRoom = (): Promise<void> => releaseReservedSpace(nodeDisk, [join(folder, "member"), folder], logger);
-  const lock = await take().catch(async (error: unknown) => {
+  const acquire = (): Promise<DiskLock> => nodeDisk.lock(join(folder, "lock"));
+  const releaseReserve = (): Promise<void> => releaseReservedSpace(nodeDisk, [join(folder, "member"), folder], logger);
+  const lock = await acquire().catch(async (error: unknown) => {
     // Only who has got hold of the lock comes to learn that there is no room for it.
     if (!(error instanceof DiskError && error.isFull)) throw error;
-    await yieldRoom();
-    return take();
+    await releaseReserve();
+    return acquire();
   });
-  await yieldRoom();
+  await releaseReserve();
   return lock;
 }
 
 /** What the member counts; what takes too long to apply is logged, too. */
-function talliesOf({ warningApplyDurationMs }: Config, logger: Logger): NodeTallies {
-  return new NodeTallies({
+function createStats({ warningApplyDurationMs }: Config, logger: Logger): NodeStats {
+  return new NodeStats({
     nowMs: () => nodeClock.monotonicMs(),
     slowApplyMs: warningApplyDurationMs,
     onSlowApply(operation, tookMs, request) {
@@ -162,7 +168,7 @@ function talliesOf({ warningApplyDurationMs }: Config, logger: Logger): NodeTall
   });
 }
 
-function localAddressOf(config: Config, logger: Logger): string | undefined {
+function chooseLocalAddress(config: Config, logger: Logger): string | undefined {
   if (!config.featureGates.SetMemberLocalAddr) return undefined;
   const address = memberLocalAddress(config);
   if (address !== undefined) logger.info("setting member local address", { LocalAddr: address });
@@ -171,15 +177,15 @@ function localAddressOf(config: Config, logger: Logger): string | undefined {
 }
 
 /** Asked of an empty data dir only: later the members are what the log says, and the flags may be out of date. */
-async function found(given: Config, logger: Logger, sameUrls: SameUrls): Promise<Config> {
-  const config = await foundingConfig(given, logger);
+async function prepareBootstrap(providedConfig: Config, logger: Logger, sameUrls: SameUrls): Promise<Config> {
+  const config = await bootstrapConfig(providedConfig, logger);
   const mismatch = await verifyBootstrap(config, sameUrls);
   if (mismatch !== undefined) throw new BootstrapError(mismatch);
   return config;
 }
 
-function known(config: Config, walFolder: string, logger: Logger): Config {
-  if (config.discovery?.kind === "registry" || config.discovery?.kind === "folder") {
+function ignoreDiscovery(config: Config, walFolder: string, logger: Logger): Config {
+  if (config.discovery?.kind === "v3" || config.discovery?.kind === "v2") {
     logger.warn("discovery token is ignored since cluster already initialized; valid logs are found", {
       "wal-dir": walFolder,
     });

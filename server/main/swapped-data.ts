@@ -10,11 +10,11 @@ export function swappedDataAdvice(
   selfId: NodeId,
   advertised: readonly string[],
 ): string | undefined {
-  const isAt = ({ peerUrls }: RemoteMember): boolean => peerUrls.some((url) => advertised.includes(url));
+  const hasAdvertisedUrl = ({ peerUrls }: RemoteMember): boolean => peerUrls.some((url) => advertised.includes(url));
   const self = members.find(({ id }) => id === selfId);
-  const other = members.find((member) => member.id !== selfId && isAt(member));
+  const other = members.find((member) => member.id !== selfId && hasAdvertisedUrl(member));
   // A learner may be told to take the place of a voter.
-  if (!self || !other || isAt(self) || other.isLearner) return undefined;
+  if (!self || !other || hasAdvertisedUrl(self) || other.isLearner) return undefined;
   return (
     `this data directory belongs to member ${hexId(selfId)} at ${self.peerUrls.join(",")}, but was ` +
     `started at ${advertised.join(",")}, the address of member ${hexId(other.id)}. If data directories ` +

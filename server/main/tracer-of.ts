@@ -3,7 +3,7 @@ import type { Logger } from "../ports/logger.ts";
 import type { Tracer } from "../ports/tracer.ts";
 
 /** Undefined without `--enable-distributed-tracing`; then none of its libraries is loaded. */
-export async function tracerOf({ tracing }: Config, logger: Logger): Promise<Tracer | undefined> {
+export async function createTracer({ tracing }: Config, logger: Logger): Promise<Tracer | undefined> {
   if (!tracing) return undefined;
   const { otlpTracer } = await import("../observability/otlp-tracer.ts");
   const tracer = otlpTracer(tracing, logger);

@@ -14,8 +14,8 @@ export class AbandonedRequests {
   /** `bytes` is negative when a handler has finished. */
   add(host: string, bytes: number): void {
     this.#bytes += bytes;
-    const left = (this.#byHost.get(host) ?? 0) + bytes;
-    if (left > 0) this.#byHost.set(host, left);
+    const hostBytes = (this.#byHost.get(host) ?? 0) + bytes;
+    if (hostBytes > 0) this.#byHost.set(host, hostBytes);
     else this.#byHost.delete(host);
   }
 

@@ -15,19 +15,19 @@ interface Method {
 const largestResponses = new WeakMap<Method, number>();
 
 /** These responses never wait for memory. If the call timed out meanwhile, its client would hold a lock without knowing it. */
-const GRANTS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
+const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
 
 /** Tracks one call's part of its connection's account. The transport closes it when the call finishes. */
 export class CallAccount implements CallMemory {
   readonly #memory: ClientMemory;
   readonly #connection: ConnectionAccount;
-  #keptBytes = 0;
+  #heldBytes = 0;
   #unencodedBytes = 0;
   #backlogBytes = 0;
   #reservedBytes = 0;
   #waiter: WaitingCall | undefined;
   #isClosed = false;
-  #isHandled = false;
+  #isHandlerRunning = false;
   #abandonedBytes = 0;
 
   constructor(memory: ClientMemory, connection: ConnectionAccount) {
@@ -41,27 +41,27 @@ export class CallAccount implements CallMemory {
 
   keep(bytes: number): void {
     if (this.#isClosed) return;
-    this.#keptBytes += bytes;
+    this.#heldBytes += bytes;
     this.#connection.add(bytes, 0);
   }
 
   keepUntilEncoded(bytes: number): void {
-    const counted = Math.min(bytes, this.#memory.maxCountedBytes - this.#unencodedBytes);
-    this.#unencodedBytes += counted;
-    this.keep(counted);
+    const countedBytes = Math.min(bytes, this.#memory.maxCountedBytes - this.#unencodedBytes);
+    this.#unencodedBytes += countedBytes;
+    this.keep(countedBytes);
   }
 
   setBacklog(bytes: number): void {
-    const more = Math.min(bytes, this.#memory.limits.maxClientBytes / 2) - this.#backlogBytes;
-    this.#backlogBytes += more;
-    this.keep(more);
+    const deltaBytes = Math.min(bytes, this.#memory.limits.maxClientBytes / 2) - this.#backlogBytes;
+    this.#backlogBytes += deltaBytes;
+    this.keep(deltaBytes);
   }
 
-  hasRoom(bytes: number): boolean {
-    return !this.isClosed && this.#memory.hasRoom(this.#connection, bytes);
+  hasBudget(bytes: number): boolean {
+    return !this.isClosed && this.#memory.hasBudget(this.#connection, bytes);
   }
 
-  waitForRoom(bytes: number): Promise<void> {
+  waitForBudget(bytes: number): Promise<void> {
     assert(!this.#waiter, "a call builds one response at a time");
     if (this.#isClosed) return Promise.resolve();
     this.reserve(0);
@@ -78,21 +78,21 @@ export class CallAccount implements CallMemory {
 
   reserve(bytes: number): void {
     if (this.#isClosed) return;
-    const counted = bytes <= SMALL_RESPONSE_BYTES ? bytes : Math.min(bytes, this.#memory.maxCountedBytes);
-    this.#connection.add(0, counted - this.#reservedBytes);
-    this.#reservedBytes = counted;
+    const countedBytes = bytes <= SMALL_RESPONSE_BYTES ? bytes : Math.min(bytes, this.#memory.maxCountedBytes);
+    this.#connection.add(0, countedBytes - this.#reservedBytes);
+    this.#reservedBytes = countedBytes;
   }
 
   /**
    * Returns what a unary call must wait for before its handler runs. Reads of keys encode their own responses, so they first
    * reserve enough for a small one. A large one also waits in `ResponseBudget`.
    */
-  roomToHandle(method: Method): Promise<void> | undefined {
+  reserveForHandler(method: Method): Promise<void> | undefined {
     return method.name === "Range" || method.name === "Txn" ? this.#reserveOrWait(SMALL_RESPONSE_BYTES) : undefined;
   }
 
   /** Runs a handler between `beginHandling` and `endHandling`, at the cost of one more promise. */
-  async handling<T>(handle: () => T | Promise<T>): Promise<T> {
+  async runHandler<T>(handle: () => T | Promise<T>): Promise<T> {
     this.beginHandling();
     try {
       return await handle();
@@ -105,20 +105,20 @@ export class CallAccount implements CallMemory {
   beginHandling(): void {
     if (this.isClosed) throw new DomainError("canceled");
     if (this.#memory.abandoned.isOverLimit(this.#connection.link.host)) throw new DomainError("too-many-requests");
-    this.#isHandled = true;
+    this.#isHandlerRunning = true;
   }
 
   /** Marks that the handler has returned or thrown, and has released the request. */
   endHandling(): void {
-    this.#isHandled = false;
+    this.#isHandlerRunning = false;
     if (this.#abandonedBytes > 0) this.#memory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
     this.#abandonedBytes = 0;
   }
 
   /** Returns what a call outside the KV service must wait for before its response is encoded, if that may be large. */
-  roomToEncode(method: Method): Promise<void> | undefined {
+  reserveForEncoding(method: Method): Promise<void> | undefined {
     const bytes = largestResponses.get(method);
-    return bytes === undefined || GRANTS.has(method.name) || method.service === "etcdserverpb.KV"
+    return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || method.service === "etcdserverpb.KV"
       ? undefined
       : this.#reserveOrWait(bytes);
   }
@@ -135,9 +135,9 @@ export class CallAccount implements CallMemory {
     if (this.#isClosed) return;
     this.#isClosed = true;
     // Not `-bytes`: a negative zero would turn all the sums into floats, which V8 allocates.
-    this.#connection.add(0 - this.#keptBytes, 0 - this.#reservedBytes);
-    if (this.#isHandled) {
-      this.#abandonedBytes = this.#keptBytes;
+    this.#connection.add(0 - this.#heldBytes, 0 - this.#reservedBytes);
+    if (this.#isHandlerRunning) {
+      this.#abandonedBytes = this.#heldBytes;
       this.#memory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);
     }
     if (!this.#waiter) return;
@@ -146,7 +146,7 @@ export class CallAccount implements CallMemory {
   }
 
   #reserveOrWait(bytes: number): Promise<void> | undefined {
-    if (!this.hasRoom(bytes)) return this.waitForRoom(bytes);
+    if (!this.hasBudget(bytes)) return this.waitForBudget(bytes);
     this.reserve(bytes);
     return undefined;
   }

@@ -12,9 +12,9 @@ export interface CallMemory {
    */
   setBacklog(bytes: number): void;
   /** Whether a response of this size may be built immediately. */
-  hasRoom(bytes: number): boolean;
+  hasBudget(bytes: number): boolean;
   /** Releases the current reservation and waits until `bytes` are reserved. Also resolves when the call finishes. */
-  waitForRoom(bytes: number): Promise<void>;
+  waitForBudget(bytes: number): Promise<void>;
   /** Sets how much is reserved for responses that have not reached the transport yet. */
   reserve(bytes: number): void;
 }

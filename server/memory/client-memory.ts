@@ -42,13 +42,13 @@ export class ClientMemory {
   readonly abandoned: AbandonedRequests;
   readonly waiting = new FairQueue<WaitingCall>();
   readonly #hosts = new Map<string, { readonly ledger: Ledger; readonly accounts: Set<ConnectionAccount> }>();
-  readonly #clock: Pick<Clock, "every" | "nextTurn">;
+  readonly #clock: Pick<Clock, "every" | "nextIteration">;
   readonly #onEviction: EvictionListener | undefined;
   /** Runs while there are connections. */
   #timer: Timer | undefined;
   #isAdmitScheduled = false;
 
-  constructor(limits: Limits, clock: Pick<Clock, "every" | "nextTurn">, onEviction?: EvictionListener) {
+  constructor(limits: Limits, clock: Pick<Clock, "every" | "nextIteration">, onEviction?: EvictionListener) {
     this.limits = limits;
     this.abandoned = new AbandonedRequests(limits.responseBudgetBytes);
     this.#clock = clock;
@@ -80,7 +80,7 @@ export class ClientMemory {
   }
 
   /** Whether a call that is not queued may proceed. On its own connection, it may overtake only a larger response. */
-  hasRoom(account: ConnectionAccount, bytes: number): boolean {
+  hasBudget(account: ConnectionAccount, bytes: number): boolean {
     if (this.waiting.isEmpty && !this.#isFull()) return true;
     const first = this.waiting.firstOf(account.link.host, account);
     return (!first || first.bytes > bytes) && this.#isWithinShare(account, bytes);
@@ -130,7 +130,7 @@ export class ClientMemory {
   #scheduleAdmit(): void {
     if (this.#isAdmitScheduled) return;
     this.#isAdmitScheduled = true;
-    this.#clock.nextTurn(() => this.#admit());
+    this.#clock.nextIteration(() => this.#admit());
   }
 
   #admit(): void {

@@ -49,11 +49,11 @@ export class ConnectionAccount {
 
   /** Sets what the transport buffers: unsent responses, and input that does not belong to a call yet. */
   setBuffered(unsentBytes: number, unparsedBytes: number): void {
-    const moreUnsent = unsentBytes - this.unsentBytes;
-    const moreUnparsed = unparsedBytes - this.#unparsedBytes;
+    const unsentDelta = unsentBytes - this.unsentBytes;
+    const unparsedDelta = unparsedBytes - this.#unparsedBytes;
     this.unsentBytes = unsentBytes;
     this.#unparsedBytes = unparsedBytes;
-    this.add(moreUnsent + moreUnparsed, moreUnsent);
+    this.add(unsentDelta + unparsedDelta, unsentDelta);
   }
 
   /** Checks whether the client has made progress since the last poll. */

@@ -76,11 +76,11 @@ export class ResponseBudget {
   reserve(consumer: ResponseConsumer, bytes: number): Promise<void> | undefined {
     const share = this.#register(consumer);
     const amount = bytes * consumer.copies;
-    if (!share) return refused("canceled");
+    if (!share) return rejectWith("canceled");
     const neededBytes = must(share.reservations.get(consumer)).bytes + amount;
-    if (neededBytes > this.#limits.maxResponseBytes) return Promise.reject(this.#tooLarge(consumer, neededBytes));
+    if (neededBytes > this.#limits.maxResponseBytes) return Promise.reject(this.#tooLargeError(consumer, neededBytes));
     if (this.#tryReserve(share, consumer, amount)) return undefined;
-    if (share.waiters.size >= MAX_WAITERS_PER_HOST) return refused("too-many-requests");
+    if (share.waiters.size >= MAX_WAITERS_PER_HOST) return rejectWith("too-many-requests");
     this.#timer ??= this.#clock.every(RESPONSE_POLL_MS, () => this.#poll());
     return new Promise((resolve, reject) => {
       const deadlineMs = this.#clock.monotonicMs() + MAX_WAIT_MS;
@@ -95,7 +95,7 @@ export class ResponseBudget {
   }
 
   /** The error for a response that exceeds the limit. Also logs it, because the remedy may be the administrator's. */
-  #tooLarge({ host }: ResponseConsumer, neededBytes: number): DomainError {
+  #tooLargeError({ host }: ResponseConsumer, neededBytes: number): DomainError {
     const [needed, limit] = [Math.ceil(neededBytes), Math.floor(this.#limits.maxResponseBytes)];
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#nextWarningMs) {
@@ -169,7 +169,9 @@ export class ResponseBudget {
     for (const { reservations, waiters } of this.#shares.values()) {
       const isBlocking = (consumer: ResponseConsumer): boolean =>
         !waiters.has(consumer) && (waiters.size > 0 || (consumer === this.#overdraft && blocked.length > 0));
-      const stalled = [...reservations].filter(([consumer, held]) => isBlocking(consumer) && pollIsStalled(held));
+      const stalled = [...reservations].filter(
+        ([consumer, reservation]) => isBlocking(consumer) && countPollAndCheckStall(reservation),
+      );
       for (const [consumer] of stalled) consumer.abort();
     }
     for (const share of blocked) {
@@ -190,10 +192,10 @@ function add(share: HostShare, consumer: ResponseConsumer, bytes: number): void 
 }
 
 /** Counts one poll. Stalls are measured in polls, so that a pause of this process does not count against a client. */
-function pollIsStalled(reservation: Reservation): boolean {
+function countPollAndCheckStall(reservation: Reservation): boolean {
   return ++reservation.polls * RESPONSE_POLL_MS > STALL_MS + reservation.bytes * STALL_MS_PER_BYTE;
 }
 
-function refused(fault: Fault): Promise<never> {
+function rejectWith(fault: Fault): Promise<never> {
   return Promise.reject(new DomainError(fault));
 }

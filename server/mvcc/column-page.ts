@@ -7,11 +7,11 @@ const PAGE_BLOCKS = 32;
 const ALL_FREE = 0xffffffff;
 
 /** Numbers of a key that may exceed 32 bits: main, createRevision, version. */
-const NUMBERS = 3;
+const NUMBERS_PER_KEY = 3;
 /** Numbers of a key that fit into 32 bits: end of its bytes, mark, rowBytes. */
-const WORDS = 3;
+const WORDS_PER_KEY = 3;
 /** One block's part of a page. */
-export const COLUMN_BYTES = BLOCK_KEYS * (NUMBERS * 8 + WORDS * 4 + 1);
+export const COLUMN_BYTES = BLOCK_KEYS * (NUMBERS_PER_KEY * 8 + WORDS_PER_KEY * 4 + 1);
 
 /**
  * Memory for the columns of some blocks. They share few large arrays, since an array costs the garbage collector
@@ -25,35 +25,35 @@ export class ColumnPage {
   readonly words: Uint32Array;
   /** Of the block at place p, from p on: its slots in the order of their keys. */
   readonly order: Uint8Array;
-  #free = ALL_FREE;
+  #freeMask = ALL_FREE;
 
   constructor() {
     const keys = PAGE_BLOCKS * BLOCK_KEYS;
-    const wordsAt = keys * NUMBERS * 8;
-    const orderAt = wordsAt + keys * WORDS * 4;
-    const buffer = new ArrayBuffer(orderAt + keys);
-    this.numbers = new Float64Array(buffer, 0, keys * NUMBERS);
-    this.words = new Uint32Array(buffer, wordsAt, keys * WORDS);
-    this.order = new Uint8Array(buffer, orderAt, keys);
+    const wordsOffset = keys * NUMBERS_PER_KEY * 8;
+    const orderOffset = wordsOffset + keys * WORDS_PER_KEY * 4;
+    const buffer = new ArrayBuffer(orderOffset + keys);
+    this.numbers = new Float64Array(buffer, 0, keys * NUMBERS_PER_KEY);
+    this.words = new Uint32Array(buffer, wordsOffset, keys * WORDS_PER_KEY);
+    this.order = new Uint8Array(buffer, orderOffset, keys);
   }
 
   get isFull(): boolean {
-    return this.#free === 0;
+    return this.#freeMask === 0;
   }
 
   get isEmpty(): boolean {
-    return this.#free === ALL_FREE;
+    return this.#freeMask === ALL_FREE;
   }
 
   take(): number {
     assert(!this.isFull, "no slot is requested from a full page");
-    const bit = 31 - Math.clz32(this.#free);
-    this.#free = (this.#free & ~(1 << bit)) >>> 0;
+    const bit = 31 - Math.clz32(this.#freeMask);
+    this.#freeMask = (this.#freeMask & ~(1 << bit)) >>> 0;
     return bit * BLOCK_KEYS;
   }
 
-  release(place: number): void {
-    this.#free = (this.#free | (1 << (place / BLOCK_KEYS))) >>> 0;
+  release(blockOffset: number): void {
+    this.#freeMask = (this.#freeMask | (1 << (blockOffset / BLOCK_KEYS))) >>> 0;
   }
 }
 
@@ -62,26 +62,26 @@ export class ColumnPages {
   /** The memory of all blocks, which they keep up to date. Free places do not count, because new blocks take them first. */
   blockBytes = 0;
   /** Those with free places; full ones are known to their blocks alone. */
-  readonly #open = new Set<ColumnPage>();
+  readonly #nonFullPages = new Set<ColumnPage>();
 
   /** A place that nobody else has until it is released. */
-  take(): { readonly page: ColumnPage; readonly place: number } {
-    const page = this.#withRoom();
-    const place = page.take();
-    if (page.isFull) this.#open.delete(page);
-    return { page, place };
+  take(): { readonly page: ColumnPage; readonly blockOffset: number } {
+    const page = this.#findNonFullPage();
+    const blockOffset = page.take();
+    if (page.isFull) this.#nonFullPages.delete(page);
+    return { page, blockOffset };
   }
 
-  release(page: ColumnPage, place: number): void {
-    page.release(place);
-    if (page.isEmpty) this.#open.delete(page);
-    else this.#open.add(page);
+  release(page: ColumnPage, blockOffset: number): void {
+    page.release(blockOffset);
+    if (page.isEmpty) this.#nonFullPages.delete(page);
+    else this.#nonFullPages.add(page);
   }
 
-  #withRoom(): ColumnPage {
-    for (const page of this.#open) return page;
+  #findNonFullPage(): ColumnPage {
+    for (const page of this.#nonFullPages) return page;
     const page = new ColumnPage();
-    this.#open.add(page);
+    this.#nonFullPages.add(page);
     return page;
   }
 }

@@ -7,11 +7,11 @@ import type { Fetching } from "./fetching.ts";
 export type Deferred<T> = { readonly value: T } | { readonly make: () => Fetching<T> };
 
 /** An answer that needs nothing more. */
-export function ready<T>(value: T): Deferred<T> {
+export function resolvedDeferred<T>(value: T): Deferred<T> {
   return { value };
 }
 
 /** Makes an answer, if it is not there yet. */
-export function* made<T>(deferred: Deferred<T>): Fetching<T> {
+export function* resolveDeferred<T>(deferred: Deferred<T>): Fetching<T> {
   return "value" in deferred ? deferred.value : yield* deferred.make();
 }

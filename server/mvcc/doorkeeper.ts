@@ -2,7 +2,7 @@ import type { RevisionKey } from "../backend/revision.ts";
 import { RevisionMap } from "./revision-map.ts";
 
 /** Reads that are remembered, at least. */
-const READS = 64;
+const READS_PER_GENERATION = 64;
 
 /**
  * Lets a large read into the cache only when it comes for the second time (the doorkeeper of TinyLFU). Reads that never come again would
@@ -16,7 +16,8 @@ export class Doorkeeper {
   /** A read is known by the first record that it has to fetch. */
   admits({ main, sub }: RevisionKey): boolean {
     if (this.#young.get(main, sub) ?? this.#old.get(main, sub)) return true;
-    if (this.#youngReads++ === READS) [this.#old, this.#young, this.#youngReads] = [this.#young, new RevisionMap(), 1];
+    if (this.#youngReads++ === READS_PER_GENERATION)
+      [this.#old, this.#young, this.#youngReads] = [this.#young, new RevisionMap(), 1];
     this.#young.set(main, sub, true);
     return false;
   }

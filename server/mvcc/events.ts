@@ -1,6 +1,6 @@
 import type { ByteString } from "../base/byte-string.ts";
 import type { LeaseId, Revision } from "../base/ids.ts";
-import { detached } from "../base/slab.ts";
+import { copyIfView } from "../base/slab.ts";
 import { Event_EventType as EventType } from "../proto/gen/kv_pb.js";
 import type { Event } from "../proto/gen/kv_pb.js";
 import type { KeyVersion } from "./key-version.ts";
@@ -20,24 +20,24 @@ export interface KeyChange {
 }
 
 /** A change as watchers see it. It may wait for a slow one, and must not keep the whole request in memory that it came with. */
-export function eventOf({
+export function toWatchEvent({
   key,
   value,
   lease,
   version: { main, isTombstone, createRevision, version },
 }: KeyChange): Event {
-  if (isTombstone) return deleteEvent(detached(key), main);
+  if (isTombstone) return deleteEvent(copyIfView(key), main);
   const modRevision = BigInt(main);
   return {
     $typeName: "mvccpb.Event",
     type: EventType.PUT,
     kv: {
       $typeName: "mvccpb.KeyValue",
-      key: detached(key),
+      key: copyIfView(key),
       createRevision: createRevision === main ? modRevision : BigInt(createRevision),
       modRevision,
       version: BigInt(version),
-      value: detached(value),
+      value: copyIfView(value),
       lease,
     },
   };

@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { packed } from "../base/slab.ts";
+import { packIntoSlabs } from "../base/slab.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
@@ -7,8 +7,8 @@ import type { RevisionKey } from "../backend/revision.ts";
  * that it needs; it goes on with their records, in that order. A number is a pause, too: whoever answers a client lets it go on when
  * there is room for so many bytes more. Who drives it holds a pin from the first yield on.
  */
-export type Fetching<T> = Generator<Needs, T, readonly Uint8Array[] | undefined>;
-export type Needs = readonly RevisionKey[] | number | undefined;
+export type Fetching<T> = Generator<FetchRequest, T, readonly Uint8Array[] | undefined>;
+export type FetchRequest = readonly RevisionKey[] | number | undefined;
 
 /** A revision from the key index also knows the size of its row. */
 export type SizedRevision = RevisionKey & { readonly rowBytes?: number };
@@ -19,68 +19,68 @@ export interface RecordCache {
   /** The same for one of many: it is not kept any longer for having been read. */
   peek(revision: RevisionKey): Uint8Array | undefined;
   /** Counts the records that a read found in memory, and those that it has to fetch. */
-  noteLookups(hits: number, misses: number): void;
+  countLookups(hits: number, misses: number): void;
   /** Whether to keep the records of a large read, of which this is the first that memory lacks. */
   admits(first: RevisionKey): boolean;
   /** Keeps a copy of a record that was fetched. */
-  remember(revision: RevisionKey, record: Uint8Array): void;
+  cacheFetched(revision: RevisionKey, record: Uint8Array): void;
 }
 
 /** Records that are fetched at a time. */
-const BATCH = 512;
+const BATCH_RECORDS = 512;
 /** A batch also ends with the record that brings it to this size. */
 export const BATCH_BYTES = 4 * 1024 * 1024;
 /** From so many on, records that are fetched together make a large read, */
-const MANY = 32;
+const LARGE_READ_RECORDS = 32;
 /** and so do several with so many bytes. */
-const MUCH_BYTES = 256 * 1024;
+const LARGE_READ_BYTES = 256 * 1024;
 /** Batches between two pauses where memory has them all. */
-const CACHED_BATCHES = 4;
+const BATCHES_PER_SLICE = 4;
 /**
  * Bytes of fetched records that one read leaves in memory. A list that is asked for again and again is found there, at least
  * its beginning, and a read of everything does not throw out what is hot.
  */
-const MAX_REMEMBERED_BYTES = 4 * 1024 * 1024;
+const MAX_CACHED_BYTES_PER_READ = 4 * 1024 * 1024;
 
 /** What one read may still leave in memory. */
-export interface MemoryAllowance {
+export interface CacheAllowance {
   bytes: number;
   /** Whether the cache has been asked if it wants this read. */
-  isJudged: boolean;
+  isAdmissionChecked: boolean;
 }
 
-export function memoryAllowance(): MemoryAllowance {
-  return { bytes: MAX_REMEMBERED_BYTES, isJudged: false };
+export function newCacheAllowance(): CacheAllowance {
+  return { bytes: MAX_CACHED_BYTES_PER_READ, isAdmissionChecked: false };
 }
 
 /** The records of revisions that the index has named; many are gathered in slices. A read in several parts has one allowance. */
-export function* recordsOf(
+export function* fetchRecords(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
-  allowance = memoryAllowance(),
+  allowance = newCacheAllowance(),
 ): Fetching<readonly Uint8Array[]> {
-  if (revisions.length < MANY) return yield* batchOf(cache, revisions, allowance);
+  if (revisions.length < LARGE_READ_RECORDS) return yield* fetchBatch(cache, revisions, allowance);
   const all: Uint8Array[] = [];
-  for (const batch of batchesOf(cache, revisions, allowance)) all.push(...packed(yield* batch));
+  for (const batch of fetchInBatches(cache, revisions, allowance)) all.push(...packIntoSlabs(yield* batch));
   return all;
 }
 
 /** The same for a reader who keeps no record: reads of some at a time, in their order. */
-export function* batchesOf(
+export function* fetchInBatches(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
-  allowance = memoryAllowance(),
+  allowance = newCacheAllowance(),
 ): Generator<Fetching<readonly Uint8Array[]>> {
   for (let from = 0, count = 0; from < revisions.length; count++) {
     const to = batchEnd(revisions, from);
-    const batch = batchOf(cache, revisions.slice(from, to), allowance);
-    yield count > 0 && count % CACHED_BATCHES === 0 ? afterPause(batch) : batch;
+    const batch = fetchBatch(cache, revisions.slice(from, to), allowance);
+    yield count > 0 && count % BATCHES_PER_SLICE === 0 ? afterPause(batch) : batch;
     from = to;
   }
 }
 
 function batchEnd(revisions: readonly SizedRevision[], from: number): number {
-  const last = Math.min(revisions.length, from + BATCH);
+  const last = Math.min(revisions.length, from + BATCH_RECORDS);
   let to = from;
   for (let bytes = 0; to < last && bytes < BATCH_BYTES; to++) bytes += revisions[to]?.rowBytes ?? 0;
   return to;
@@ -91,45 +91,45 @@ function* afterPause<T>(work: Fetching<T>): Fetching<T> {
   return yield* work;
 }
 
-function* batchOf(
+function* fetchBatch(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
-  allowance: MemoryAllowance,
+  allowance: CacheAllowance,
 ): Fetching<readonly Uint8Array[]> {
   const isLarge = isLargeRead(revisions);
   const records = revisions.map((revision) => (isLarge ? cache.peek(revision) : cache.record(revision)));
   if (isComplete(records)) {
-    cache.noteLookups(records.length, 0);
+    cache.countLookups(records.length, 0);
     return records;
   }
-  const missing = revisions.filter((_, at) => records[at] === undefined);
-  cache.noteLookups(revisions.length - missing.length, missing.length);
+  const missing = revisions.filter((_, i) => records[i] === undefined);
+  cache.countLookups(revisions.length - missing.length, missing.length);
   const fetched = must(yield missing, "the requested records are returned");
-  remember(cache, missing, fetched, allowance);
+  cacheFetchedRecords(cache, missing, fetched, allowance);
   let next = 0;
   return records.map((record) => record ?? must(fetched[next++], "the missing records were fetched"));
 }
 
 /** Versions from the index know the length of their records. */
 function isLargeRead(revisions: readonly SizedRevision[]): boolean {
-  if (revisions.length < 2 || revisions.length >= MANY) return revisions.length >= MANY;
-  return revisions.reduce((sum, { rowBytes = 0 }) => sum + rowBytes, 0) >= MUCH_BYTES;
+  if (revisions.length < 2 || revisions.length >= LARGE_READ_RECORDS) return revisions.length >= LARGE_READ_RECORDS;
+  return revisions.reduce((sum, { rowBytes = 0 }) => sum + rowBytes, 0) >= LARGE_READ_BYTES;
 }
 
-function remember(
+function cacheFetchedRecords(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
   records: readonly Uint8Array[],
-  allowance: MemoryAllowance,
+  allowance: CacheAllowance,
 ): void {
-  if (!allowance.isJudged && isLargeRead(revisions)) {
-    allowance.isJudged = true;
+  if (!allowance.isAdmissionChecked && isLargeRead(revisions)) {
+    allowance.isAdmissionChecked = true;
     if (!cache.admits(must(revisions[0]))) allowance.bytes = 0;
   }
-  for (let at = 0; at < revisions.length && allowance.bytes > 0; at++) {
-    const record = must(records[at]);
+  for (let i = 0; i < revisions.length && allowance.bytes > 0; i++) {
+    const record = must(records[i]);
     allowance.bytes -= record.length;
-    cache.remember(must(revisions[at]), record);
+    cache.cacheFetched(must(revisions[i]), record);
   }
 }
 

@@ -7,24 +7,24 @@ import type { KeyVersion } from "./key-version.ts";
 const SLICE_KEYS = 5000;
 
 /** The versions that the keys of a range had at a revision: as many as are wanted, and the number of all. */
-export class FoundVersions {
+export class VersionCollector {
   versions: KeyVersion[] = [];
   /** Keys that had a value. */
   count = 0;
   readonly #revision: Revision;
-  readonly #passes: ((version: KeyVersion) => boolean) | undefined;
-  #wanted: number;
+  readonly #filter: ((version: KeyVersion) => boolean) | undefined;
+  #remaining: number;
 
   /** Versions that do not pass are only counted. */
-  constructor(revision: Revision, wanted: number, passes?: (version: KeyVersion) => boolean) {
-    this.#passes = passes;
+  constructor(revision: Revision, maxVersions: number, filter?: (version: KeyVersion) => boolean) {
+    this.#filter = filter;
     this.#revision = revision;
-    this.#wanted = wanted;
+    this.#remaining = maxVersions;
   }
 
   /** The rest is only counted. */
   get isComplete(): boolean {
-    return this.#wanted === 0;
+    return this.#remaining === 0;
   }
 
   /** Visits some thousand keys of a range; returns where to go on, undefined at its end. */
@@ -36,15 +36,15 @@ export class FoundVersions {
   }
 
   readonly #visit = (history: KeyHistory): void => {
-    if (this.#wanted === 0) {
+    if (this.#remaining === 0) {
       if (history.isAliveAt(this.#revision)) this.count++;
       return;
     }
     const version = history.at(this.#revision);
     if (!version || version.isTombstone) return;
     this.count++;
-    if (this.#passes?.(version) === false) return;
-    this.#wanted--;
+    if (this.#filter?.(version) === false) return;
+    this.#remaining--;
     this.versions.push(version);
   };
 }

@@ -17,7 +17,7 @@ export interface HashPoint {
 /** A map that grows is copied as a whole: of a million entries in one map that would hold the event loop. */
 const SHARDS = 128;
 /** Revisions that share an entry, a bit each: as many as a small integer has. */
-const BITS = 30;
+const BITS_PER_ENTRY = 30;
 
 /**
  * The revisions that a compaction at some revision keeps: per key the newest, unless that is a deletion. Asked only for
@@ -38,14 +38,14 @@ export class KeepSet {
   }
 
   has(main: Revision, sub: number): boolean {
-    const [row, column, bit] = placeOf(main, sub);
+    const [row, column, bit] = bitPosition(main, sub);
     return ((this.#shard(row).get(row, column) ?? 0) & bit) !== 0;
   }
 
   add(main: Revision, sub: number): void {
     this.#isEmpty = false;
     if (main > this.#compactRevision) return;
-    const [row, column, bit] = placeOf(main, sub);
+    const [row, column, bit] = bitPosition(main, sub);
     const shard = this.#shard(row);
     shard.set(row, column, (shard.get(row, column) ?? 0) | bit);
   }
@@ -56,10 +56,10 @@ export class KeepSet {
 }
 
 /** Neighbours share an entry: the first changes of revisions that follow each other, and the later changes of one revision. */
-function placeOf(main: Revision, sub: number): readonly [row: number, column: number, bit: number] {
+function bitPosition(main: Revision, sub: number): readonly [row: number, column: number, bit: number] {
   return sub === 0
-    ? [Math.floor(main / BITS), 0, 1 << (main % BITS)]
-    : [main, 1 + Math.floor(sub / BITS), 1 << (sub % BITS)];
+    ? [Math.floor(main / BITS_PER_ENTRY), 0, 1 << (main % BITS_PER_ENTRY)]
+    : [main, 1 + Math.floor(sub / BITS_PER_ENTRY), 1 << (sub % BITS_PER_ENTRY)];
 }
 
 export interface HashKvResult extends HashPoint {
@@ -84,7 +84,7 @@ export class HashKv {
   }
 
   row(key: Uint8Array, value: Uint8Array): void {
-    if (!this.#counts(key)) return;
+    if (!this.#isIncluded(key)) return;
     this.#crc = crc32c(value, crc32c(key, this.#crc));
   }
 
@@ -93,7 +93,7 @@ export class HashKv {
     return { hash: this.#crc, revision, compactRevision };
   }
 
-  #counts(key: Uint8Array): boolean {
+  #isIncluded(key: Uint8Array): boolean {
     const { revision, compactRevision, keep } = this.#options;
     const { main, sub, isTombstone } = must(decodeRevision(key), "a row of bucket key has a revision as its key");
     if (main > revision) return false;

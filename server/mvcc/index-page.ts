@@ -1,6 +1,6 @@
 import { byteString, type ByteString } from "../base/byte-string.ts";
 import type { LeaseId } from "../base/ids.ts";
-import { markOf } from "../backend/revision.ts";
+import { packSubRevision } from "../backend/revision.ts";
 import { bigVarintSize, WireReader, WireWriter } from "../proto/wire.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
 
@@ -29,7 +29,7 @@ export class IndexPageWriter {
   }
 
   add({ key, lease, versions }: SavedKey): void {
-    this.#makeRoom(16 + key.length + bigVarintSize(lease) + versions.length * VERSION_BYTES);
+    this.#ensureCapacity(16 + key.length + bigVarintSize(lease) + versions.length * VERSION_BYTES);
     const writer = this.#writer;
     writer.varint(key.length);
     for (let i = 0; i < key.length; i++) writer.byte(key.charCodeAt(i));
@@ -37,7 +37,7 @@ export class IndexPageWriter {
     writer.varint(versions.length);
     for (const version of versions) {
       writer.varint(version.main);
-      writer.varint(markOf(version));
+      writer.varint(packSubRevision(version));
       writer.varint(version.createRevision);
       writer.varint(version.version);
       writer.varint(version.rowBytes);
@@ -51,7 +51,7 @@ export class IndexPageWriter {
     return page;
   }
 
-  #makeRoom(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     const { buffer, position } = this.#writer;
     if (position + bytes <= buffer.length) return;
     const larger = new Uint8Array(2 * (position + bytes));
@@ -67,7 +67,7 @@ export function* readIndexPage(page: Uint8Array): Generator<SavedKey> {
     const key = byteString(reader.bytes());
     const lease = BigInt.asIntN(64, reader.bigVarint());
     const versions: KeyVersion[] = [];
-    for (let left = reader.varint(); left > 0; left--)
+    for (let remaining = reader.varint(); remaining > 0; remaining--)
       versions.push(keyVersion(reader.varint(), reader.varint(), reader.varint(), reader.varint(), reader.varint()));
     yield { key, lease, versions };
   }

@@ -70,59 +70,59 @@ function insert<V>(root: Tree<V>, node: Node<V>): Node<V> {
   if (!root) return node;
   if (compareIntervals(node.from, node.to, root) < 0) root.left = insert(root.left, node);
   else root.right = insert(root.right, node);
-  return balanced(root);
+  return rebalance(root);
 }
 
 function remove<V>(root: Tree<V>, from: ByteString, to: ByteString | undefined): Tree<V> {
   if (!root) return undefined;
   const order = compareIntervals(from, to, root);
-  if (order === 0) return joined(root.left, root.right);
+  if (order === 0) return joinSubtrees(root.left, root.right);
   if (order < 0) root.left = remove(root.left, from, to);
   else root.right = remove(root.right, from, to);
-  return balanced(root);
+  return rebalance(root);
 }
 
 /** What was below a node that goes: the next interval takes its place. */
-function joined<V>(left: Tree<V>, right: Tree<V>): Tree<V> {
+function joinSubtrees<V>(left: Tree<V>, right: Tree<V>): Tree<V> {
   if (!left || !right) return left ?? right;
-  let next = right;
-  while (next.left) next = next.left;
-  next.right = remove(right, next.from, next.to);
-  next.left = left;
-  return balanced(next);
+  let successor = right;
+  while (successor.left) successor = successor.left;
+  successor.right = remove(right, successor.from, successor.to);
+  successor.left = left;
+  return rebalance(successor);
 }
 
-function balanced<V>(node: Node<V>): Node<V> {
-  const lean = heightOf(node.left) - heightOf(node.right);
-  if (Math.abs(lean) <= 1) return updated(node);
-  const [high, low] = lean > 0 ? (["left", "right"] as const) : (["right", "left"] as const);
+function rebalance<V>(node: Node<V>): Node<V> {
+  const balanceFactor = heightOf(node.left) - heightOf(node.right);
+  if (Math.abs(balanceFactor) <= 1) return updateNode(node);
+  const [high, low] = balanceFactor > 0 ? (["left", "right"] as const) : (["right", "left"] as const);
   const child = must(node[high]);
-  if (heightOf(child[low]) > heightOf(child[high])) node[high] = rotated(child, low, high);
-  return rotated(node, high, low);
+  if (heightOf(child[low]) > heightOf(child[high])) node[high] = rotate(child, low, high);
+  return rotate(node, high, low);
 }
 
 /** The child on the side `up` takes the node's place. */
-function rotated<V>(node: Node<V>, up: Side, down: Side): Node<V> {
+function rotate<V>(node: Node<V>, up: Side, down: Side): Node<V> {
   const child = must(node[up]);
   node[up] = child[down];
-  child[down] = updated(node);
-  return updated(child);
+  child[down] = updateNode(node);
+  return updateNode(child);
 }
 
 function heightOf<V>(node: Tree<V>): number {
   return node?.height ?? 0;
 }
 
-function updated<V>(node: Node<V>): Node<V> {
+function updateNode<V>(node: Node<V>): Node<V> {
   let max = node.to;
-  if (node.left) max = later(max, node.left.maxTo);
-  if (node.right) max = later(max, node.right.maxTo);
+  if (node.left) max = maxEnd(max, node.left.maxTo);
+  if (node.right) max = maxEnd(max, node.right.maxTo);
   node.maxTo = max;
   node.height = 1 + Math.max(heightOf(node.left), heightOf(node.right));
   return node;
 }
 
-function later(a: ByteString | undefined, b: ByteString | undefined): ByteString | undefined {
+function maxEnd(a: ByteString | undefined, b: ByteString | undefined): ByteString | undefined {
   if (a === undefined || b === undefined) return undefined;
   return a > b ? a : b;
 }

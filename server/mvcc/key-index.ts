@@ -4,7 +4,7 @@ import type { KeyBlock } from "./key-block.ts";
 import type { KeyHistory } from "./key-history.ts";
 import type { KeyVersion } from "./key-version.ts";
 
-const NONE: readonly KeyVersion[] = [];
+const NO_VERSIONS: readonly KeyVersion[] = [];
 
 /**
  * The history of one key, as a handle: the numbers are in the key's block. It is valid until keys come to the index
@@ -57,11 +57,11 @@ export class KeyIndex implements KeyHistory {
   versionsBetween(after: Revision, revision: Revision): readonly KeyVersion[] {
     const { past } = this.#block;
     const main = this.#block.main(this.#slot);
-    if (main <= after) return NONE;
+    if (main <= after) return NO_VERSIONS;
     const versions: KeyVersion[] = [];
     if (past) {
-      const count = past.countTo(this.#slot, revision);
-      for (let ordinal = past.countTo(this.#slot, after); ordinal < count; ordinal++)
+      const count = past.countUpTo(this.#slot, revision);
+      for (let ordinal = past.countUpTo(this.#slot, after); ordinal < count; ordinal++)
         versions.push(past.get(this.#slot, ordinal));
     }
     if (main <= revision) versions.push(this.newest());
@@ -76,7 +76,7 @@ export class KeyIndex implements KeyHistory {
   isAliveAt(revision: Revision): boolean {
     if (this.#block.main(this.#slot) <= revision) return this.isAlive;
     const { past } = this.#block;
-    const count = past?.countTo(this.#slot, revision) ?? 0;
+    const count = past?.countUpTo(this.#slot, revision) ?? 0;
     return past !== undefined && count > 0 && !past.isTombstone(this.#slot, count - 1);
   }
 
@@ -84,7 +84,7 @@ export class KeyIndex implements KeyHistory {
   at(revision: Revision): KeyVersion | undefined {
     if (this.#block.main(this.#slot) <= revision) return this.newest();
     const { past } = this.#block;
-    const count = past?.countTo(this.#slot, revision) ?? 0;
+    const count = past?.countUpTo(this.#slot, revision) ?? 0;
     return past && count > 0 ? past.get(this.#slot, count - 1) : undefined;
   }
 
@@ -102,10 +102,10 @@ export class KeyIndex implements KeyHistory {
       dropped.push(this.newest());
       return false;
     }
-    const count = past?.countTo(this.#slot, revision) ?? 0;
+    const count = past?.countUpTo(this.#slot, revision) ?? 0;
     if (!past || count === 0) return true;
-    const isGone = past.isTombstone(this.#slot, count - 1) && past.main(this.#slot, count - 1) < revision;
-    this.#dropPast(isGone ? count : count - 1, dropped);
+    const isObsoleteTombstone = past.isTombstone(this.#slot, count - 1) && past.main(this.#slot, count - 1) < revision;
+    this.#dropPast(isObsoleteTombstone ? count : count - 1, dropped);
     return true;
   }
 

@@ -10,5 +10,5 @@ export interface KeyLeases {
   attach(key: ByteString, lease: LeaseId): void;
   detach(key: ByteString): void;
   /** Does work that attaches and detaches in slices. Whoever looks in between is told to wait. */
-  changing(work: Slices<void>): Slices<void>;
+  updateInSlices(work: Slices<void>): Slices<void>;
 }

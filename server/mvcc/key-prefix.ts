@@ -1,12 +1,12 @@
 import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
 
 /** The first characters of a key, as a string that does not keep the key alive. */
-export function head(key: ByteString, length: number): ByteString {
+export function copyPrefix(key: ByteString, length: number): ByteString {
   return byteString(bytesOf(key.slice(0, length)));
 }
 
 /** How many characters two keys have in common at their beginnings. */
-export function sharedStart(a: ByteString, b: ByteString): number {
+export function commonPrefixLength(a: ByteString, b: ByteString): number {
   const length = Math.min(a.length, b.length);
   let shared = 0;
   while (shared < length && a.charCodeAt(shared) === b.charCodeAt(shared)) shared++;
@@ -22,10 +22,10 @@ export function sharedLength(key: ByteString, keyFrom: number, bytes: Uint8Array
 }
 
 /** How the key from `keyFrom` on compares with the bytes between `from` and `to`: negative if it comes before them. */
-export function compareRest(key: ByteString, keyFrom: number, bytes: Uint8Array, from: number, to: number): number {
+export function compareSuffix(key: ByteString, keyFrom: number, bytes: Uint8Array, from: number, to: number): number {
   const shared = sharedLength(key, keyFrom, bytes, from, to);
-  const keyLeft = key.length - keyFrom - shared;
-  const bytesLeft = to - from - shared;
-  if (keyLeft === 0 || bytesLeft === 0) return keyLeft - bytesLeft;
+  const keyRemaining = key.length - keyFrom - shared;
+  const bytesRemaining = to - from - shared;
+  if (keyRemaining === 0 || bytesRemaining === 0) return keyRemaining - bytesRemaining;
   return key.charCodeAt(keyFrom + shared) - (bytes[from + shared] as number);
 }

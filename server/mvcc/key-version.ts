@@ -12,27 +12,27 @@ export interface KeyVersion extends RevisionKey {
 }
 
 /** What a record takes besides its own bytes until the answer is made. */
-export const RECORD_BYTES = 256;
+export const RECORD_OVERHEAD_BYTES = 256;
 
 /** The memory that the records of some versions take. */
 export function recordBytes(versions: readonly KeyVersion[]): number {
   let bytes = 0;
-  for (const { rowBytes } of versions) bytes += rowBytes + RECORD_BYTES;
+  for (const { rowBytes } of versions) bytes += rowBytes + RECORD_OVERHEAD_BYTES;
   return bytes;
 }
 
 /** The version as an object, from the numbers that the index keeps. */
 export function keyVersion(
   main: number,
-  mark: number,
+  packedSub: number,
   createRevision: number,
   version: number,
   rowBytes: number,
 ): KeyVersion {
   return {
     main: integer(main),
-    sub: mark >>> 1,
-    isTombstone: (mark & 1) === 1,
+    sub: packedSub >>> 1,
+    isTombstone: (packedSub & 1) === 1,
     createRevision: integer(createRevision),
     version: integer(version),
     rowBytes: integer(rowBytes),

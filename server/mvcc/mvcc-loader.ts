@@ -8,7 +8,7 @@ import type { SizeAccounting } from "../backend/size-accounting.ts";
 import { readIndexPage } from "./index-page.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
 import { decodeRecord } from "./record-codec.ts";
-import { decodeRevision, markOf } from "../backend/revision.ts";
+import { decodeRevision, packSubRevision } from "../backend/revision.ts";
 import type { TreeIndex } from "./tree-index.ts";
 
 /** What the rows of a store say about the key space as a whole. */
@@ -25,7 +25,7 @@ export interface LoadedMvcc {
 }
 
 /** Limits the dropped versions that are in memory as objects. */
-const COMPACTED_AT_ONCE = 1000;
+const COMPACTION_BATCH_SIZE = 1000;
 
 /** Rebuilds the index from the rows of bucket `key`, given in order. */
 export class MvccLoader {
@@ -52,7 +52,7 @@ export class MvccLoader {
   }
 
   /** A page of the saved index: before all rows, which begin after its revision. A later page may have newer versions of the same key. */
-  indexPage(page: Uint8Array): void {
+  loadIndexPage(page: Uint8Array): void {
     for (const { key, lease, versions } of readIndexPage(page)) {
       for (const version of versions) this.#add(key, version);
       this.#attach(key, lease);
@@ -63,8 +63,8 @@ export class MvccLoader {
   compact(revision: Revision): void {
     for (let from: ByteString | undefined = ""; from !== undefined;) {
       const dropped: KeyVersion[] = [];
-      from = this.#index.compact(from, revision, COMPACTED_AT_ONCE, dropped);
-      for (const { rowBytes } of dropped) this.#sizes.removed(rowBytes);
+      from = this.#index.compact(from, revision, COMPACTION_BATCH_SIZE, dropped);
+      for (const { rowBytes } of dropped) this.#sizes.removeRow(rowBytes);
     }
   }
 
@@ -81,7 +81,7 @@ export class MvccLoader {
     const rowBytes = key.length - position + record.length;
     const version = keyVersion(
       revision.main,
-      markOf(revision),
+      packSubRevision(revision),
       Number(kv.createRevision),
       Number(kv.version),
       rowBytes,
@@ -97,7 +97,7 @@ export class MvccLoader {
       this.#greatestKey = key;
       this.#index.append(key, version);
     } else this.#index.add(key, this.#index.get(key), version);
-    this.#sizes.added(version.rowBytes);
+    this.#sizes.addRows(version.rowBytes);
     this.#lastRevision = Math.max(this.#lastRevision, version.main);
   }
 

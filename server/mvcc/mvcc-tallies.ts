@@ -1,5 +1,5 @@
 /** What the key-value store has done since the process started, whatever became of the store meanwhile. */
-export class MvccTallies {
+export class MvccStats {
   ranges = 0;
   puts = 0;
   /** Deletions that were asked for, of one key or of many. */

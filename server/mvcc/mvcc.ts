@@ -13,7 +13,7 @@ import type { KeyVersion } from "./key-version.ts";
 import type { KeyLeases } from "./key-leases.ts";
 import { MvccLoader } from "./mvcc-loader.ts";
 import type { LoadedMvcc } from "./mvcc-loader.ts";
-import { MvccTallies } from "./mvcc-tallies.ts";
+import { MvccStats } from "./mvcc-tallies.ts";
 import type { RecordCache } from "./fetching.ts";
 import type { RangeView } from "./range-plan.ts";
 import { encodeRevision, rowKey } from "../backend/revision.ts";
@@ -37,7 +37,7 @@ export interface CompactionJob {
   readonly isResumed: boolean;
 }
 
-export interface MvccParts {
+export interface MvccOptions {
   readonly buffer: WriteBuffer;
   readonly sizes: SizeAccounting;
   readonly leases: KeyLeases;
@@ -45,7 +45,7 @@ export interface MvccParts {
   readonly cacheBytes: number;
   /** The part of `cacheBytes` that the cache may use now. */
   readonly cacheShare?: () => number;
-  readonly tallies?: MvccTallies | undefined;
+  readonly stats?: MvccStats | undefined;
 }
 
 /** The key-value store with its history: the index in memory, the records in buffer, cache and store. */
@@ -55,7 +55,7 @@ export class Mvcc implements RangeView, RecordCache {
   readonly #cache: ValueCache;
   readonly #doorkeeper = new Doorkeeper();
   readonly #hashes = new CompactionHashes();
-  readonly #tallies: MvccTallies;
+  readonly #stats: MvccStats;
   readonly #targets: WriteTargets;
   readonly compatibility: Compatibility;
   readonly index = new TreeIndex();
@@ -67,21 +67,13 @@ export class Mvcc implements RangeView, RecordCache {
   #savedRows = 0;
   #savedRevision: Revision = 0;
 
-  constructor({
-    buffer,
-    sizes,
-    leases,
-    cacheBytes,
-    cacheShare,
-    compatibility,
-    tallies = new MvccTallies(),
-  }: MvccParts) {
+  constructor({ buffer, sizes, leases, cacheBytes, cacheShare, compatibility, stats = new MvccStats() }: MvccOptions) {
     this.compatibility = compatibility;
     this.#buffer = buffer;
     this.#sizes = sizes;
     this.#cache = new ValueCache(cacheBytes, cacheShare);
-    this.#tallies = tallies;
-    this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, tallies };
+    this.#stats = stats;
+    this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, stats };
   }
 
   get currentRevision(): Revision {
@@ -113,7 +105,7 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /** Whether a compaction has gone beyond the saved index: a start can make no use of it then. */
-  get isSavedIndexOvertaken(): boolean {
+  get isSavedIndexObsolete(): boolean {
     return this.#compactRevision > this.#savedRevision;
   }
 
@@ -155,9 +147,9 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#buffer.getRevision(main, sub) ?? this.#cache.peek(main, sub);
   }
 
-  noteLookups(hits: number, misses: number): void {
-    this.#tallies.cacheHits += hits;
-    this.#tallies.cacheMisses += misses;
+  countLookups(hits: number, misses: number): void {
+    this.#stats.cacheHits += hits;
+    this.#stats.cacheMisses += misses;
   }
 
   admits(first: RevisionKey): boolean {
@@ -165,7 +157,7 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /** What was read from the store goes into the cache. */
-  remember(revision: RevisionKey, record: Uint8Array): void {
+  cacheFetched(revision: RevisionKey, record: Uint8Array): void {
     this.#cache.setFetched(revision.main, revision.sub, record);
   }
 
@@ -177,19 +169,19 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /** What is read now, however long reading it takes. */
-  viewOfNow(): RangeView {
+  currentView(): RangeView {
     const { index, currentRevision, compactRevision } = this;
-    const cleaned = (): Revision => this.#cleanedRevision;
+    const getCleanedRevision = (): Revision => this.#cleanedRevision;
     return {
       index,
       currentRevision,
       compactRevision,
       get cleanedRevision() {
-        return cleaned();
+        return getCleanedRevision();
       },
       compatibility: this.compatibility,
-      noteRange: () => {
-        this.noteRange();
+      countRange: () => {
+        this.countRange();
       },
     };
   }
@@ -206,27 +198,27 @@ export class Mvcc implements RangeView, RecordCache {
   commit(txn: WriteTxn): Slices<void> | undefined {
     const slices = txn.write();
     if (slices) return this.#commitInSlices(txn, slices);
-    this.#committed(txn);
+    this.#finishCommit(txn);
     return undefined;
   }
 
   *#commitInSlices(txn: WriteTxn, slices: Slices<void>): Slices<void> {
     yield* slices;
-    this.#committed(txn);
+    this.#finishCommit(txn);
   }
 
-  #committed(txn: WriteTxn): void {
+  #finishCommit(txn: WriteTxn): void {
     this.#currentRevision = txn.currentRevision;
-    this.noteTxn(txn.operations);
+    this.countTxn(txn.operations);
   }
 
-  noteRange(): void {
-    this.#tallies.ranges++;
+  countRange(): void {
+    this.#stats.ranges++;
   }
 
   /** A transaction of so many operations has been done; etcd counts those of more than one. */
-  noteTxn(operations: number): void {
-    if (operations > 1) this.#tallies.txns++;
+  countTxn(operations: number): void {
+    if (operations > 1) this.#stats.txns++;
   }
 
   /**
@@ -239,7 +231,7 @@ export class Mvcc implements RangeView, RecordCache {
     const job = { revision, previousRevision: this.#compactRevision, isResumed: false };
     this.#compactRevision = revision;
     this.#setJobs([...this.#jobs, job]);
-    this.#buffer.put("meta", META.scheduledCompactRevision, compactRow(revision));
+    this.#buffer.put("meta", META.scheduledCompactRevision, encodeCompactRevision(revision));
     return job;
   }
 
@@ -267,7 +259,7 @@ export class Mvcc implements RangeView, RecordCache {
   deleteRows(rows: readonly KeyVersion[]): void {
     for (const row of rows) {
       this.#buffer.deleteRevision(row.main, row.sub, rowKey(row));
-      this.#sizes.removed(row.rowBytes);
+      this.#sizes.removeRow(row.rowBytes);
     }
   }
 
@@ -275,7 +267,7 @@ export class Mvcc implements RangeView, RecordCache {
   finishCompaction(job: CompactionJob): void {
     assert(job === this.#jobs[0], "compactions are done in their order");
     this.#setJobs(this.#jobs.slice(1));
-    this.#buffer.put("meta", META.finishedCompactRevision, compactRow(job.revision));
+    this.#buffer.put("meta", META.finishedCompactRevision, encodeCompactRevision(job.revision));
   }
 
   #setJobs(jobs: readonly CompactionJob[]): void {
@@ -291,10 +283,10 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /** Per key the newest version at the revision, in slices. Throws compacted if a compaction overtakes it. */
-  *keepSlices({ revision, compactRevision }: HashPoint): Slices<KeepSet> {
+  *buildKeepSet({ revision, compactRevision }: HashPoint): Slices<KeepSet> {
     const keep = new KeepSet(compactRevision);
-    const all = { from: "", to: undefined, isSingle: false };
-    let rest: Parameters<TreeIndex["scan"]>[0] | undefined = all;
+    const allKeys = { from: "", to: undefined, isSingle: false };
+    let rest: Parameters<TreeIndex["scan"]>[0] | undefined = allKeys;
     while (rest) {
       if (this.#cleanedRevision > revision) throw new DomainError("compacted");
       rest = this.index.scan(rest, SLICE_KEYS, (history) => {
@@ -322,6 +314,6 @@ export class Mvcc implements RangeView, RecordCache {
   }
 }
 
-function compactRow(revision: Revision): Uint8Array {
+function encodeCompactRevision(revision: Revision): Uint8Array {
   return encodeRevision(revision, 0, false);
 }

@@ -10,11 +10,11 @@ const SLICE_BLOCKS = 64;
 const WINDOW = 2 * BLOCK_KEYS;
 const MASK = WINDOW - 1;
 /** What the fixed memory of a block counts as, by its number of keys less one: without history, and with it. */
-const PLAIN_COSTS = fixedCosts(FIXED_BLOCK_BYTES);
-const PAST_COSTS = fixedCosts(FIXED_BLOCK_BYTES + FIXED_PAST_BYTES);
+const COSTS_WITHOUT_HISTORY = fixedCosts(FIXED_BLOCK_BYTES);
+const COSTS_WITH_HISTORY = fixedCosts(FIXED_BLOCK_BYTES + FIXED_PAST_BYTES);
 
 function fixedCosts(bytes: number): Float64Array {
-  return Float64Array.from({ length: BLOCK_KEYS }, (_, at) => Math.ceil(bytes * fixedShare(at + 1)));
+  return Float64Array.from({ length: BLOCK_KEYS }, (_, i) => Math.ceil(bytes * fixedShare(i + 1)));
 }
 
 /**
@@ -29,18 +29,18 @@ export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBloc
   for (const size of yield* cheapestSizes(first)) {
     const sources: KeyBlock[] = [];
     const slots = new Uint8Array(size);
-    const emptied: KeyBlock[] = [];
+    const emptiedBlocks: KeyBlock[] = [];
     while (sources.length < size) {
       const block: KeyBlock = must(source, "the planned blocks hold exactly the keys of the chain");
       slots[sources.length] = block.slotAt(position++);
       sources.push(block);
       if (position < block.count) continue;
-      emptied.push(block);
+      emptiedBlocks.push(block);
       source = block.next;
       position = 0;
     }
     packed.push(KeyBlock.packed(pages, packed.at(-1), sources, slots));
-    for (const block of emptied) block.discard();
+    for (const block of emptiedBlocks) block.discard();
     if (packed.length % SLICE_BLOCKS === 0) yield;
   }
   return packed;
@@ -75,7 +75,7 @@ class Planner {
   /** For each recent key: how many bytes it shares with the key before. */
   readonly #shared = new Float64Array(WINDOW);
   /** For each recent key: the history of all keys before it. */
-  readonly #pastBefore = new Float64Array(WINDOW);
+  readonly #pastBytesBefore = new Float64Array(WINDOW);
   #keys = 0;
   #cost = 0;
   #pastBytes = 0;
@@ -86,31 +86,31 @@ class Planner {
   }
 
   add(sharedLength: number, pastBytes: number, isWide: boolean): void {
-    const [startCosts, shared, pastBefore] = [this.#startCosts, this.#shared, this.#pastBefore];
+    const [startCosts, shared, pastBytesBefore] = [this.#startCosts, this.#shared, this.#pastBytesBefore];
     const last = this.#keys++;
     startCosts[last & MASK] = this.#cost + sharedLength;
     shared[last & MASK] = sharedLength;
-    pastBefore[last & MASK] = this.#pastBytes;
+    pastBytesBefore[last & MASK] = this.#pastBytes;
     const allPastBytes = (this.#pastBytes += pastBytes);
     if (isWide) this.#lastWide = last;
     const lastWide = this.#lastWide;
     let prefixLength = Number.MAX_SAFE_INTEGER;
-    let least = Infinity;
+    let minCost = Infinity;
     let bestStart = last;
     for (let start = last, end = Math.max(0, last - BLOCK_KEYS + 1); start >= end; start--) {
-      const at = start & MASK;
-      let cost = (startCosts[at] as number) - (last - start) * prefixLength;
-      const blockPastBytes = allPastBytes - (pastBefore[at] as number);
-      cost += (blockPastBytes > 0 ? PAST_COSTS : PLAIN_COSTS)[last - start] as number;
+      const windowIndex = start & MASK;
+      let cost = (startCosts[windowIndex] as number) - (last - start) * prefixLength;
+      const blockPastBytes = allPastBytes - (pastBytesBefore[windowIndex] as number);
+      cost += (blockPastBytes > 0 ? COSTS_WITH_HISTORY : COSTS_WITHOUT_HISTORY)[last - start] as number;
       // One wide number doubles the history of the whole block.
       if (lastWide >= start) cost += blockPastBytes;
-      if (cost < least) {
-        least = cost;
+      if (cost < minCost) {
+        minCost = cost;
         bestStart = start;
       }
-      if ((shared[at] as number) < prefixLength) prefixLength = shared[at] as number;
+      if ((shared[windowIndex] as number) < prefixLength) prefixLength = shared[windowIndex] as number;
     }
-    this.#cost = least + 1;
+    this.#cost = minCost + 1;
     this.#lastSizes[last] = last - bestStart + 1;
   }
 

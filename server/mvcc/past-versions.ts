@@ -7,7 +7,7 @@ import { keyVersion } from "./key-version.ts";
 /** Numbers of a version: main, mark, createRevision, version, rowBytes. */
 const STRIDE = 5;
 /** Versions that there is room for at first. */
-const MIN_ROOM = 4;
+const MIN_CAPACITY = 4;
 /** The regions, and what V8 and the allocator hold for this object and its two arrays. */
 export const FIXED_PAST_BYTES = 8 * BLOCK_KEYS + 640;
 
@@ -22,19 +22,22 @@ export class PastVersions {
   #numbers: Uint32Array | Float64Array;
   #used = 0;
   /** Of what is used, the room of regions that their keys have left. */
-  #left = 0;
+  #abandoned = 0;
 
-  constructor(room: number = MIN_ROOM, isWide = false) {
-    this.#numbers = numbersFor(room, isWide);
+  constructor(capacity: number = MIN_CAPACITY, isWide = false) {
+    this.#numbers = allocateNumbers(capacity, isWide);
   }
 
   /** The histories of keys from several blocks, with no spare room. The key in `slots[i]` of `sources[i]` gets slot `i`. */
   static packed(sources: readonly (PastVersions | undefined)[], slots: Uint8Array): PastVersions | undefined {
-    const room = sources.reduce((sum, source, i) => sum + roomFor(source?.count(slots[i] as number) ?? 0), 0);
-    if (room === 0) return undefined;
+    const capacity = sources.reduce(
+      (sum, source, i) => sum + regionCapacity(source?.count(slots[i] as number) ?? 0),
+      0,
+    );
+    if (capacity === 0) return undefined;
     const isWide = sources.some((source, i) => source?.needsWide(slots[i] as number));
-    const packed = new PastVersions(room, isWide);
-    for (const [i, source] of sources.entries()) if (source) packed.#take(i, source, slots[i] as number);
+    const packed = new PastVersions(capacity, isWide);
+    for (const [i, source] of sources.entries()) if (source) packed.#copyRegion(i, source, slots[i] as number);
     return packed;
   }
 
@@ -48,7 +51,7 @@ export class PastVersions {
 
   /** The least memory for a key's versions, if no number in the block needs more than 32 bits. */
   narrowBytes(slot: number): number {
-    return roomFor(this.count(slot)) * STRIDE * Uint32Array.BYTES_PER_ELEMENT;
+    return regionCapacity(this.count(slot)) * STRIDE * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   /** Whether a number in a key's versions needs more than 32 bits. */
@@ -58,23 +61,30 @@ export class PastVersions {
     return numbers.some((number) => number >>> 0 !== number);
   }
 
-  push(slot: number, main: Revision, mark: number, createRevision: Revision, version: number, rowBytes: number): void {
+  push(
+    slot: number,
+    main: Revision,
+    packedSub: number,
+    createRevision: Revision,
+    version: number,
+    rowBytes: number,
+  ): void {
     const count = this.count(slot);
-    if ((count & (count - 1)) === 0) this.#enlarge(slot);
+    if ((count & (count - 1)) === 0) this.#growRegion(slot);
     const isNarrow = main >>> 0 === main && createRevision >>> 0 === createRevision && version >>> 0 === version;
     if (!isNarrow && !this.#isWide) this.#numbers = new Float64Array(this.#numbers);
-    const at = this.#offset(slot, count);
+    const offset = this.#offset(slot, count);
     const numbers = this.#numbers;
-    numbers[at] = main;
-    numbers[at + 1] = mark;
-    numbers[at + 2] = createRevision;
-    numbers[at + 3] = version;
-    numbers[at + 4] = rowBytes;
+    numbers[offset] = main;
+    numbers[offset + 1] = packedSub;
+    numbers[offset + 2] = createRevision;
+    numbers[offset + 3] = version;
+    numbers[offset + 4] = rowBytes;
     this.#regions[BLOCK_KEYS + slot] = count + 1;
   }
 
   /** How many versions of the key are not above the revision: the last of them is the one that it shows. */
-  countTo(slot: number, revision: Revision): number {
+  countUpTo(slot: number, revision: Revision): number {
     let low = 0;
     let high = this.count(slot);
     while (low < high) {
@@ -94,14 +104,14 @@ export class PastVersions {
   }
 
   get(slot: number, ordinal: number): KeyVersion {
-    const at = this.#offset(slot, ordinal);
+    const offset = this.#offset(slot, ordinal);
     const numbers = this.#numbers;
     return keyVersion(
-      numbers[at] as number,
-      numbers[at + 1] as number,
-      numbers[at + 2] as number,
-      numbers[at + 3] as number,
-      numbers[at + 4] as number,
+      numbers[offset] as number,
+      numbers[offset + 1] as number,
+      numbers[offset + 2] as number,
+      numbers[offset + 3] as number,
+      numbers[offset + 4] as number,
     );
   }
 
@@ -113,21 +123,21 @@ export class PastVersions {
   }
 
   /** What a block has whose slots hold the keys of these slots; undefined if none of them has a past. */
-  of(slots: ArrayLike<number>): PastVersions | undefined {
-    let room = 0;
-    for (let i = 0; i < slots.length; i++) room += roomFor(this.count(slots[i] as number));
-    if (room === 0) return undefined;
-    const copy = new PastVersions(room, this.#isWide);
-    for (let i = 0; i < slots.length; i++) copy.#take(i, this, slots[i] as number);
+  copySlots(slots: ArrayLike<number>): PastVersions | undefined {
+    let capacity = 0;
+    for (let i = 0; i < slots.length; i++) capacity += regionCapacity(this.count(slots[i] as number));
+    if (capacity === 0) return undefined;
+    const copy = new PastVersions(capacity, this.#isWide);
+    for (let i = 0; i < slots.length; i++) copy.#copyRegion(i, this, slots[i] as number);
     return copy;
   }
 
   /** Itself, or a smaller copy if most of its memory is no longer needed; undefined if all of it. */
   trimmed(): PastVersions | undefined {
-    let room = 0;
-    for (let slot = 0; slot < BLOCK_KEYS; slot++) room += roomFor(this.count(slot));
-    if (room === 0) return undefined;
-    return room * STRIDE * 2 < this.#numbers.length && room >= MIN_ROOM ? this.of(ALL_SLOTS) : this;
+    let capacity = 0;
+    for (let slot = 0; slot < BLOCK_KEYS; slot++) capacity += regionCapacity(this.count(slot));
+    if (capacity === 0) return undefined;
+    return capacity * STRIDE * 2 < this.#numbers.length && capacity >= MIN_CAPACITY ? this.copySlots(ALL_SLOTS) : this;
   }
 
   /** Frees the arrays. Nothing can be read any more. */
@@ -140,45 +150,45 @@ export class PastVersions {
     return this.#numbers instanceof Float64Array;
   }
 
-  #take(slot: number, source: PastVersions, sourceSlot: number): void {
+  #copyRegion(slot: number, source: PastVersions, sourceSlot: number): void {
     const count = source.count(sourceSlot);
     this.#regions[slot] = this.#used;
     this.#regions[BLOCK_KEYS + slot] = count;
     const [from, to] = [source.#offset(sourceSlot, 0), source.#offset(sourceSlot, count)];
-    const at = this.#used * STRIDE;
-    for (let i = from; i < to; i++) this.#numbers[at + i - from] = source.#numbers[i] as number;
-    this.#used += roomFor(count);
+    const offset = this.#used * STRIDE;
+    for (let i = from; i < to; i++) this.#numbers[offset + i - from] = source.#numbers[i] as number;
+    this.#used += regionCapacity(count);
   }
 
   /** Gives a key whose region is full twice the room. */
-  #enlarge(slot: number): void {
+  #growRegion(slot: number): void {
     const count = this.count(slot);
-    const room = roomFor(count + 1);
-    if ((this.#used + room) * STRIDE > this.#numbers.length) this.#grow(room);
+    const regionSize = regionCapacity(count + 1);
+    if ((this.#used + regionSize) * STRIDE > this.#numbers.length) this.#grow(regionSize);
     const to = this.#used * STRIDE;
     if (count > 0) this.#numbers.copyWithin(to, this.#offset(slot, 0), this.#offset(slot, count));
     this.#regions[slot] = this.#used;
-    this.#used += room;
-    this.#left += roomFor(count);
+    this.#used += regionSize;
+    this.#abandoned += regionCapacity(count);
   }
 
   /** Moves all to a new array that has `room` to spare, and some more; regions that were left may go by the way. */
-  #grow(room: number): void {
-    const needed = this.#used + room;
+  #grow(extraCapacity: number): void {
+    const needed = this.#used + extraCapacity;
     // Deleting a range adds exactly one version for each key, so the size stops there once.
     const size = needed <= BLOCK_KEYS ? Math.min(2 * needed, BLOCK_KEYS) : needed + Math.max(needed >> 2, BLOCK_KEYS);
-    if (this.#left * 4 < this.#used) {
-      const numbers = numbersFor(size, this.#isWide);
+    if (this.#abandoned * 4 < this.#used) {
+      const numbers = allocateNumbers(size, this.#isWide);
       numbers.set(this.#numbers);
       this.#numbers = numbers;
       return;
     }
-    const packed = new PastVersions(size - this.#left, this.#isWide);
-    for (let slot = 0; slot < BLOCK_KEYS; slot++) packed.#take(slot, this, slot);
+    const packed = new PastVersions(size - this.#abandoned, this.#isWide);
+    for (let slot = 0; slot < BLOCK_KEYS; slot++) packed.#copyRegion(slot, this, slot);
     this.#regions.set(packed.#regions);
     this.#numbers = packed.#numbers;
     this.#used = packed.#used;
-    this.#left = 0;
+    this.#abandoned = 0;
   }
 
   #offset(slot: number, ordinal: number): number {
@@ -189,10 +199,10 @@ export class PastVersions {
 const ALL_SLOTS = Array.from({ length: BLOCK_KEYS }, (_, slot) => slot);
 
 /** The smallest power of two that holds so many; 0 for none. */
-function roomFor(count: number): number {
+function regionCapacity(count: number): number {
   return count < 2 ? count : 2 ** (32 - Math.clz32(count - 1));
 }
 
-function numbersFor(versions: number, isWide: boolean): Uint32Array | Float64Array {
+function allocateNumbers(versions: number, isWide: boolean): Uint32Array | Float64Array {
   return isWide ? new Float64Array(versions * STRIDE) : new Uint32Array(versions * STRIDE);
 }

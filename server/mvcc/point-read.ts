@@ -3,7 +3,7 @@ import type { RangeRequest } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds } from "../proto/revision-bounds.ts";
 import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
 import type { RecordCache } from "./fetching.ts";
-import { RangeAnswer } from "./range-answer.ts";
+import { RangeWireResponse } from "./range-answer.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
@@ -14,7 +14,7 @@ const MAX_RECORD_BYTES = SMALL_RESPONSE_BYTES - 128;
  * The commonest read, the small value that one key has now, from memory, without the ten generators that a range of any size passes through: they make
  * half of such a call's garbage. Undefined: this is no such read, and `readRange` answers it.
  */
-export function readPoint(view: RangeView & RecordCache, request: RangeRequest): RangeAnswer | undefined {
+export function readPoint(view: RangeView & RecordCache, request: RangeRequest): RangeWireResponse | undefined {
   const { key, rangeEnd, revision, keysOnly, countOnly } = request;
   if (rangeEnd.length > 0 || revision > 0n || keysOnly || countOnly || hasRevisionBounds(request)) return undefined;
   const version = view.index.get(byteString(key))?.at(view.currentRevision);
@@ -22,10 +22,13 @@ export function readPoint(view: RangeView & RecordCache, request: RangeRequest):
   if (version && !version.isTombstone) {
     const record = view.record(version);
     if (!record || record.length > MAX_RECORD_BYTES) return undefined;
-    view.noteLookups(1, 0);
+    view.countLookups(1, 0);
     records.push(record);
   }
-  view.noteRange();
+  view.countRange();
   const header = revisionHeader(view.currentRevision);
-  return new RangeAnswer({ header, count: records.length, strip: undefined, more: false, arrange: undefined }, records);
+  return new RangeWireResponse(
+    { header, count: records.length, strip: undefined, more: false, arrange: undefined },
+    records,
+  );
 }

@@ -9,7 +9,7 @@ import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTar
 import type { RangeRequest, ResponseHeader } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds, isWithinRevisionBounds } from "../proto/revision-bounds.ts";
 import type { Fetching } from "./fetching.ts";
-import { FoundVersions } from "./found-versions.ts";
+import { VersionCollector } from "./found-versions.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
@@ -25,7 +25,7 @@ export interface RangeView {
   /** How far compactions have come with the index: a read at an older revision cannot go on. */
   readonly cleanedRevision: Revision;
   /** A range is read from it. */
-  noteRange(): void;
+  countRange(): void;
 }
 
 /** All of a range's answer but the records: whoever has these needs not decode them to send them. */
@@ -43,7 +43,7 @@ export interface RangeFrame {
 
 /** A range as it will be answered: a frame, and the records that go into it. */
 export interface RangePlan {
-  readonly needs: readonly KeyVersion[];
+  readonly neededVersions: readonly KeyVersion[];
   readonly frame: RangeFrame;
 }
 
@@ -55,76 +55,78 @@ const VERSION_BYTES = 100;
  * future-revision. A pin held from the first pause on keeps compactions from overtaking it.
  */
 export function* planRange(view: RangeView, request: RangeRequest): Fetching<RangePlan> {
-  view.noteRange();
-  const current = view.currentRevision;
+  view.countRange();
+  const currentRevision = view.currentRevision;
   const revision = readRevision(view, Number(request.revision));
-  const found = new FoundVersions(revision, wantedBy(request), filterOf(request));
-  let rest = found.visit(view.index, keyRange(request.key, request.rangeEnd));
-  for (let claimed = 0; rest;) {
-    const more = Math.max(0, found.versions.length - claimed);
-    claimed += more;
-    yield more * VERSION_BYTES;
-    found.versions = yield* contenders(found.versions, request);
+  const collector = new VersionCollector(revision, maxVersionsNeeded(request), revisionFilter(request));
+  let rest = collector.visit(view.index, keyRange(request.key, request.rangeEnd));
+  for (let reservedCount = 0; rest;) {
+    const unreservedCount = Math.max(0, collector.versions.length - reservedCount);
+    reservedCount += unreservedCount;
+    yield unreservedCount * VERSION_BYTES;
+    collector.versions = yield* pruneToLimit(collector.versions, request);
     if (revision < view.cleanedRevision) throw new DomainError("compacted");
-    rest = found.visit(view.index, rest);
+    rest = collector.visit(view.index, rest);
   }
-  return yield* planOf(found, request, current, stripOf(view, request));
+  return yield* finishPlan(collector, request, currentRevision, recordStripper(view, request));
 }
 
 /** The revision that a read means, if it can be read. */
-export function readRevision(view: RangeView, asked: Revision): Revision {
-  if (asked > view.currentRevision) throw new DomainError("future-revision");
-  const revision = asked <= 0 ? view.currentRevision : asked;
+export function readRevision(view: RangeView, requestedRevision: Revision): Revision {
+  if (requestedRevision > view.currentRevision) throw new DomainError("future-revision");
+  const revision = requestedRevision <= 0 ? view.currentRevision : requestedRevision;
   if (revision < view.compactRevision) throw new DomainError("compacted");
   return revision;
 }
 
 /** What a keys-only range does to its records. */
-export function stripOf(view: RangeView, { keysOnly, sortTarget }: RangeRequest): RangeFrame["strip"] {
+export function recordStripper(view: RangeView, { keysOnly, sortTarget }: RangeRequest): RangeFrame["strip"] {
   if (!keysOnly) return undefined;
   return view.compatibility.keysOnlyHasLease || sortTarget === SortTarget.VALUE ? withoutValue : withoutValueAndLease;
 }
 
 /** What a range that is sorted by value does to its records. */
-export function arrangeOf(request: RangeRequest): RangeFrame["arrange"] {
-  return request.sortTarget === SortTarget.VALUE ? (records) => byValue(records, request, limitOf(request)) : undefined;
+export function recordSorter(request: RangeRequest): RangeFrame["arrange"] {
+  return request.sortTarget === SortTarget.VALUE
+    ? (records) => sortByValue(records, request, rangeLimit(request))
+    : undefined;
 }
 
 /** How many keys may go out. */
-export function limitOf({ limit }: RangeRequest): number {
+export function rangeLimit({ limit }: RangeRequest): number {
   return limit > 0n ? Number(limit) : Infinity;
 }
 
 /** How many versions the answer can need. */
-function wantedBy(request: RangeRequest): number {
+function maxVersionsNeeded(request: RangeRequest): number {
   if (request.countOnly) return 0;
   // One more than the limit tells whether there is more. With a sort order or a filter all are looked at.
-  return request.sortOrder !== SortOrder.NONE || hasRevisionBounds(request) ? Infinity : limitOf(request) + 1;
+  return request.sortOrder !== SortOrder.NONE || hasRevisionBounds(request) ? Infinity : rangeLimit(request) + 1;
 }
 
-function* planOf(
-  { versions, count }: FoundVersions,
+function* finishPlan(
+  { versions, count }: VersionCollector,
   request: RangeRequest,
-  current: Revision,
+  currentRevision: Revision,
   strip: RangeFrame["strip"],
 ): Slices<RangePlan> {
-  const limit = limitOf(request);
-  const found = yield* sorted(versions, request);
-  const more = found.length > limit;
+  const limit = rangeLimit(request);
+  const sortedVersions = yield* sortVersions(versions, request);
+  const more = sortedVersions.length > limit;
   const isByValue = request.sortTarget === SortTarget.VALUE;
   // Only their values tell which of them are beyond the limit.
-  const needs = more && !isByValue ? found.slice(0, limit) : found;
+  const neededVersions = more && !isByValue ? sortedVersions.slice(0, limit) : sortedVersions;
   const frame: RangeFrame = {
-    header: revisionHeader(current),
+    header: revisionHeader(currentRevision),
     count,
     strip,
     more,
-    arrange: arrangeOf(request),
+    arrange: recordSorter(request),
   };
-  return { needs, frame };
+  return { neededVersions, frame };
 }
 
-function filterOf(request: RangeRequest): ((version: KeyVersion) => boolean) | undefined {
+function revisionFilter(request: RangeRequest): ((version: KeyVersion) => boolean) | undefined {
   if (!hasRevisionBounds(request)) return undefined;
   return ({ main, createRevision }) => isWithinRevisionBounds(request, { modRevision: main, createRevision });
 }
@@ -133,47 +135,47 @@ function filterOf(request: RangeRequest): ((version: KeyVersion) => boolean) | u
  * Leaves out what can no longer come within the limit, once that is most of it: the newest key of a million is found without holding them
  * all. One more than the limit stays, to tell that there is more, and equals stay in the order of their keys.
  */
-function* contenders(versions: KeyVersion[], request: RangeRequest): Slices<KeyVersion[]> {
-  const kept = limitOf(request) + 1;
-  if (versions.length < 2 * kept || request.sortTarget === SortTarget.VALUE) return versions;
-  if (request.sortTarget !== SortTarget.KEY) return (yield* sorted(versions, request)).slice(0, kept);
-  return request.sortOrder === SortOrder.DESCEND ? versions.slice(-kept) : versions.slice(0, kept);
+function* pruneToLimit(versions: KeyVersion[], request: RangeRequest): Slices<KeyVersion[]> {
+  const keepCount = rangeLimit(request) + 1;
+  if (versions.length < 2 * keepCount || request.sortTarget === SortTarget.VALUE) return versions;
+  if (request.sortTarget !== SortTarget.KEY) return (yield* sortVersions(versions, request)).slice(0, keepCount);
+  return request.sortOrder === SortOrder.DESCEND ? versions.slice(-keepCount) : versions.slice(0, keepCount);
 }
 
 /**
  * In the order that a request asks for, as far as that needs no values. The index gives keys in ascending order; by any other target
  * than the key NONE means ascending, too.
  */
-export function* sorted(found: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
+export function* sortVersions(versions: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
   const isDescending = request.sortOrder === SortOrder.DESCEND;
-  const by = (field: (version: KeyVersion) => number): Slices<readonly KeyVersion[]> =>
-    sortInSlices(found, (a, b) => (isDescending ? field(b) - field(a) : field(a) - field(b)));
+  const sortBy = (field: (version: KeyVersion) => number): Slices<readonly KeyVersion[]> =>
+    sortInSlices(versions, (a, b) => (isDescending ? field(b) - field(a) : field(a) - field(b)));
   switch (request.sortTarget) {
     case SortTarget.KEY:
-      return isDescending ? found.toReversed() : found;
+      return isDescending ? versions.toReversed() : versions;
     case SortTarget.VERSION:
-      return yield* by((version) => version.version);
+      return yield* sortBy((version) => version.version);
     case SortTarget.CREATE:
-      return yield* by((version) => version.createRevision);
+      return yield* sortBy((version) => version.createRevision);
     case SortTarget.MOD:
-      return yield* by((version) => version.main);
+      return yield* sortBy((version) => version.main);
     case SortTarget.VALUE:
     default:
       // Sorted when the values are there. The service refuses other targets.
-      return found;
+      return versions;
   }
 }
 
-function* byValue(
+function* sortByValue(
   records: readonly Uint8Array[],
   { sortOrder }: RangeRequest,
   limit: number,
 ): Slices<readonly Uint8Array[]> {
   const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
-  const all = yield* sortInSlices(
+  const sortedRecords = yield* sortInSlices(
     records,
     (a, b) => sign * compareBytes(recordValue(a), recordValue(b)),
     ({ length }) => keyUnits(length),
   );
-  return all.slice(0, limit);
+  return sortedRecords.slice(0, limit);
 }

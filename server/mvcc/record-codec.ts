@@ -14,16 +14,16 @@ export interface RecordVersion {
 const TAG = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
 const LAST_FIELD = 6;
 const EMPTY = new Uint8Array();
-const records = new Slab();
+const recordSlab = new Slab();
 /** Not among the records: one of those in the cache would keep thousands of them, which nobody counts. */
-const tombstones = new Slab();
+const tombstoneSlab = new Slab();
 
 /**
  * A record's bytes: mvccpb.KeyValue exactly as Go writes it, zeros left out. HashKV depends on every byte.
  * The array is a part of a slab: many are made, and they live about equally long.
  */
-export function encodeRecord(key: Uint8Array, value: Uint8Array, about: RecordVersion): Uint8Array {
-  const { createRevision, modRevision, version, lease } = about;
+export function encodeRecord(key: Uint8Array, value: Uint8Array, metadata: RecordVersion): Uint8Array {
+  const { createRevision, modRevision, version, lease } = metadata;
   const size =
     bytesFieldSize(key) +
     counterSize(createRevision) +
@@ -31,7 +31,7 @@ export function encodeRecord(key: Uint8Array, value: Uint8Array, about: RecordVe
     counterSize(version) +
     bytesFieldSize(value) +
     numberFieldSize(lease);
-  const writer = new WireWriter(records.take(size));
+  const writer = new WireWriter(recordSlab.take(size));
   writer.bytesField(TAG.key, key);
   writeCounter(writer, TAG.create, createRevision);
   writeCounter(writer, TAG.mod, modRevision);
@@ -43,7 +43,7 @@ export function encodeRecord(key: Uint8Array, value: Uint8Array, about: RecordVe
 
 /** A deletion's record: the key alone. */
 export function encodeTombstone(key: Uint8Array): Uint8Array {
-  const writer = new WireWriter(tombstones.take(bytesFieldSize(key)));
+  const writer = new WireWriter(tombstoneSlab.take(bytesFieldSize(key)));
   writer.bytesField(TAG.key, key);
   return writer.buffer;
 }
@@ -81,10 +81,10 @@ export function withoutValue(record: Uint8Array): Uint8Array {
   if (value.length === 0) return record;
   const end = value.byteOffset - record.byteOffset + value.length;
   const start = end - bytesFieldSize(value);
-  const rest = new Uint8Array(record.length - (end - start));
-  rest.set(record.subarray(0, start));
-  rest.set(record.subarray(end), start);
-  return rest;
+  const stripped = new Uint8Array(record.length - (end - start));
+  stripped.set(record.subarray(0, start));
+  stripped.set(record.subarray(end), start);
+  return stripped;
 }
 
 /** The same without its lease: both are its last fields. */

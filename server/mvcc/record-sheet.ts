@@ -1,5 +1,5 @@
 import { assert } from "../base/assert.ts";
-import { borrowBuffer, giveBack, MAX_LENT_BYTES, narrowLent } from "../base/lent-buffer.ts";
+import { borrowBuffer, releaseBuffer, MAX_POOLED_BYTES, narrowBorrowedBuffer } from "../base/lent-buffer.ts";
 import type { Slices } from "../base/slices.ts";
 import { REVISION_BYTES } from "../backend/revision.ts";
 import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
@@ -13,7 +13,7 @@ const MARGIN_BYTES = 64;
  * The records of a large answer as its fields on the wire, in one borrowed buffer. Each is copied in as it is fetched, and is garbage at once.
  * Records that waited for the last one would reach the old generation, and a member that serves lists would do little else than collect it.
  */
-export class RecordSheet {
+export class RangeResponseBuffer {
   readonly length: number;
   readonly #tag: number;
   /** Bytes before and after the records, for the other fields of the message. */
@@ -24,7 +24,7 @@ export class RecordSheet {
   constructor(tag: number, versions: readonly KeyVersion[]) {
     this.#tag = tag;
     this.length = versions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0);
-    this.#margin = this.length > MAX_LENT_BYTES ? MARGIN_BYTES : 0;
+    this.#margin = this.length > MAX_POOLED_BYTES ? MARGIN_BYTES : 0;
     this.#writer = new WireWriter(borrowBuffer(this.length + 2 * this.#margin));
     this.#writer.raw(new Uint8Array(this.#margin));
   }
@@ -35,22 +35,22 @@ export class RecordSheet {
   }
 
   /** The records between these other fields, in the sheet's own memory: the largest responses need no second copy. */
-  framed(before: Uint8Array, after: Uint8Array): Uint8Array {
+  frameInPlace(before: Uint8Array, after: Uint8Array): Uint8Array {
     assert(Math.max(before.length, after.length) <= this.#margin, "the other fields fit into the margins");
-    const [start, end] = [this.#margin - before.length, this.#margin + this.#filled().length];
-    const { buffer } = this.#open();
+    const [start, end] = [this.#margin - before.length, this.#margin + this.#recordBytes().length];
+    const { buffer } = this.#requireWriter();
     buffer.set(before, start);
     buffer.set(after, end);
-    return narrowLent(buffer, start, end + after.length);
+    return narrowBorrowedBuffer(buffer, start, end + after.length);
   }
 
   add(records: readonly Uint8Array[]): Slices<void> {
-    return writeRecords(this.#open(), this.#tag, records);
+    return writeRecords(this.#requireWriter(), this.#tag, records);
   }
 
   /** Copies of the records. */
   records(): Uint8Array[] {
-    const reader = new WireReader(new Uint8Array(this.#filled()));
+    const reader = new WireReader(new Uint8Array(this.#recordBytes()));
     const records: Uint8Array[] = [];
     while (!reader.done) {
       reader.tag();
@@ -60,26 +60,26 @@ export class RecordSheet {
   }
 
   *writeTo(writer: WireWriter): Slices<void> {
-    for (let at = 0; at < this.length; at += SLICE_BYTES) {
-      if (at > 0) yield;
-      writer.raw(this.#filled().subarray(at, at + SLICE_BYTES));
+    for (let offset = 0; offset < this.length; offset += SLICE_BYTES) {
+      if (offset > 0) yield;
+      writer.raw(this.#recordBytes().subarray(offset, offset + SLICE_BYTES));
     }
   }
 
   /** Its buffer goes to the next answer. Nothing can be read any more. */
   release(): void {
-    giveBack(this.#open().buffer);
+    releaseBuffer(this.#requireWriter().buffer);
     this.#writer = undefined;
   }
 
   /** A borrowed buffer holds what others were told, so no byte of it may be left as it was. */
-  #filled(): Uint8Array {
-    const { buffer, position } = this.#open();
+  #recordBytes(): Uint8Array {
+    const { buffer, position } = this.#requireWriter();
     assert(position === this.#margin + this.length, "records are as long as the index says");
     return buffer.subarray(this.#margin, position);
   }
 
-  #open(): WireWriter {
+  #requireWriter(): WireWriter {
     assert(this.#writer !== undefined, "a response is not read after it was sent");
     return this.#writer;
   }

@@ -2,7 +2,7 @@ import type { Revision } from "../base/ids.ts";
 
 /** The fields of a slot beside its main revision: the sub revision, and where the record is. */
 const [SUB, BUFFER, OFFSET, LENGTH, WIDTH] = [0, 1, 2, 3, 4];
-const FIRST_SLOTS = 64;
+const INITIAL_SLOTS = 64;
 /** A shard holds the records of this many bytes, so that growing one takes a few milliseconds at most. */
 const SHARD_BYTES = 4 * 1024 * 1024;
 const MAX_SHARDS = 1024;
@@ -33,9 +33,9 @@ export class RecordTable {
     if (!shard) return undefined;
     const slot = shard.slotOf(main, sub);
     if (shard.mains[slot] === FREE) return undefined;
-    const [fields, at] = [shard.fields, slot * WIDTH];
-    const buffer = this.#buffers[fields[at + BUFFER] as number] as ArrayBufferLike;
-    return new Uint8Array(buffer, fields[at + OFFSET], fields[at + LENGTH]);
+    const [fields, base] = [shard.fields, slot * WIDTH];
+    const buffer = this.#buffers[fields[base + BUFFER] as number] as ArrayBufferLike;
+    return new Uint8Array(buffer, fields[base + OFFSET], fields[base + LENGTH]);
   }
 
   /** Adds a record that is not in the table yet. The table keeps the record's whole buffer alive. */
@@ -48,8 +48,8 @@ export class RecordTable {
 
 /** Open addressing with linear probing. The number of slots is a power of two, and at most half of them are used. */
 class Shard {
-  mains = new Float64Array(FIRST_SLOTS).fill(FREE);
-  fields = new Uint32Array(FIRST_SLOTS * WIDTH);
+  mains = new Float64Array(INITIAL_SLOTS).fill(FREE);
+  fields = new Uint32Array(INITIAL_SLOTS * WIDTH);
   #count = 0;
 
   /** Returns the slot that holds the revision, or the free slot where it belongs. */
@@ -66,25 +66,25 @@ class Shard {
   add(main: Revision, sub: number, buffer: number, offset: number, length: number): void {
     if (2 * ++this.#count > this.mains.length) this.#grow();
     const slot = this.slotOf(main, sub);
-    const [fields, at] = [this.fields, slot * WIDTH];
+    const [fields, base] = [this.fields, slot * WIDTH];
     this.mains[slot] = main;
-    fields[at + SUB] = sub;
-    fields[at + BUFFER] = buffer;
-    fields[at + OFFSET] = offset;
-    fields[at + LENGTH] = length;
+    fields[base + SUB] = sub;
+    fields[base + BUFFER] = buffer;
+    fields[base + OFFSET] = offset;
+    fields[base + LENGTH] = length;
   }
 
   #grow(): void {
     const { mains, fields } = this;
     this.mains = new Float64Array(2 * mains.length).fill(FREE);
     this.fields = new Uint32Array(2 * fields.length);
-    for (let old = 0; old < mains.length; old++) {
-      const main = mains[old] as number;
+    for (let oldSlot = 0; oldSlot < mains.length; oldSlot++) {
+      const main = mains[oldSlot] as number;
       if (main === FREE) continue;
-      const slot = this.slotOf(main, fields[old * WIDTH + SUB] as number);
+      const slot = this.slotOf(main, fields[oldSlot * WIDTH + SUB] as number);
       this.mains[slot] = main;
       for (let field = 0; field < WIDTH; field++)
-        this.fields[slot * WIDTH + field] = fields[old * WIDTH + field] as number;
+        this.fields[slot * WIDTH + field] = fields[oldSlot * WIDTH + field] as number;
     }
   }
 }

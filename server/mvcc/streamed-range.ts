@@ -1,18 +1,18 @@
 import type { Slices } from "../base/slices.ts";
 import type { RangeStreamResponse } from "../proto/gen/rpc_pb.js";
 import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
-import type { RangeAnswer } from "./range-answer.ts";
-import { WireAnswer } from "./wire-answer.ts";
+import type { RangeWireResponse } from "./range-answer.ts";
+import { WireResponse } from "./wire-answer.ts";
 
-const RANGE_RESPONSE = 0x0a;
+const RANGE_RESPONSE_TAG = 0x0a;
 
 /** One message of a range that is answered in pieces. */
-export class StreamedRange extends WireAnswer implements RangeStreamResponse {
+export class StreamedRange extends WireResponse implements RangeStreamResponse {
   readonly $typeName = "etcdserverpb.RangeStreamResponse";
-  readonly rangeResponse: RangeAnswer;
+  readonly rangeResponse: RangeWireResponse;
   #length = 0;
 
-  constructor(rangeResponse: RangeAnswer) {
+  constructor(rangeResponse: RangeWireResponse) {
     super();
     this.rangeResponse = rangeResponse;
   }
@@ -27,7 +27,7 @@ export class StreamedRange extends WireAnswer implements RangeStreamResponse {
   }
 
   *writeTo(writer: WireWriter): Slices<void> {
-    writer.byte(RANGE_RESPONSE);
+    writer.byte(RANGE_RESPONSE_TAG);
     writer.varint(this.#length);
     yield* this.rangeResponse.writeTo(writer);
   }

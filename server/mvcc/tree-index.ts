@@ -13,19 +13,19 @@ import type { KeyVersion } from "./key-version.ts";
 import { packBlocks } from "./pack-blocks.ts";
 
 /** Children of an inner node, at most. */
-const WIDTH = 64;
+const MAX_CHILDREN = 64;
 /** A block that a compaction leaves with so few keys gives them to a neighbor, if it is small enough to copy. */
 const SPARSE_KEYS = BLOCK_KEYS / 4;
 const MAX_MERGED_BYTES = 16 * 1024;
 const SLICE_SEPARATORS = 1000;
 
 /** `keys[i]` is not above any key of `children[i + 1]` and above all keys of `children[i]`. */
-interface Inner {
+interface InnerNode {
   readonly keys: ByteString[];
   readonly children: Node[];
 }
 
-type Node = KeyBlock | Inner;
+type Node = KeyBlock | InnerNode;
 
 /** A node that has been cut in two: the right half and the smallest key that belongs there. */
 interface Split {
@@ -45,10 +45,10 @@ export class TreeIndex implements HistoryIndex {
   /** The total length of the keys in inner nodes. */
   #separatorBytes = 0;
   /** Where a key belongs that `get` did not find: it is likely to be added next. */
-  #missing: { readonly key: ByteString; readonly block: KeyBlock; readonly position: number } | undefined;
+  #lastMiss: { readonly key: ByteString; readonly block: KeyBlock; readonly position: number } | undefined;
   /** What `get` found last: it is likely to be asked for again, to be written. */
-  #foundKey: ByteString | undefined;
-  #found: KeyIndex | undefined;
+  #lastHitKey: ByteString | undefined;
+  #lastHit: KeyIndex | undefined;
 
   /** Keys that have a value now. */
   get aliveCount(): number {
@@ -62,24 +62,24 @@ export class TreeIndex implements HistoryIndex {
 
   /** The handle is good until a key comes to the index or leaves it. */
   get(key: ByteString): KeyIndex | undefined {
-    if (key === this.#foundKey) return this.#found;
-    if (key === this.#missing?.key) return undefined;
+    if (key === this.#lastHitKey) return this.#lastHit;
+    if (key === this.#lastMiss?.key) return undefined;
     const block = this.#blockFor(key);
     const position = block.find(key);
     if (position >= 0) {
-      this.#foundKey = key;
-      this.#found = new KeyIndex(block, block.slotAt(position));
-      return this.#found;
+      this.#lastHitKey = key;
+      this.#lastHit = new KeyIndex(block, block.slotAt(position));
+      return this.#lastHit;
     }
-    this.#missing = { key, block, position: ~position };
+    this.#lastMiss = { key, block, position: ~position };
     return undefined;
   }
 
   /** A new version of a key; versions come in the order of their revisions. `known` is what `get` gave. */
-  add(key: ByteString, known: KeyIndex | undefined, version: KeyVersion): void {
-    if (known?.isAlive) this.#aliveCount--;
+  add(key: ByteString, existing: KeyIndex | undefined, version: KeyVersion): void {
+    if (existing?.isAlive) this.#aliveCount--;
     if (!version.isTombstone) this.#aliveCount++;
-    if (known) known.add(version);
+    if (existing) existing.add(version);
     else this.#insert(key, version);
   }
 
@@ -87,7 +87,7 @@ export class TreeIndex implements HistoryIndex {
   append(key: ByteString, version: KeyVersion): void {
     let node = this.#root;
     while (!(node instanceof KeyBlock)) node = node.children[node.children.length - 1] as Node;
-    this.#missing = { key, block: node, position: node.count };
+    this.#lastMiss = { key, block: node, position: node.count };
     this.add(key, undefined, version);
   }
 
@@ -99,13 +99,13 @@ export class TreeIndex implements HistoryIndex {
     let block: KeyBlock | undefined = this.#blockFor(range.from);
     const history = new KeyIndex(block, 0);
     let position = block.lowerBound(range.from);
-    let left = limit;
+    let remaining = limit;
     while (block) {
       const end = range.to === undefined ? block.count : block.lowerBound(range.to);
       for (; position < end; position++) {
-        if (left <= 0) return { from: block.keyAt(position), to: range.to, isSingle: false };
+        if (remaining <= 0) return { from: block.keyAt(position), to: range.to, isSingle: false };
         const slot = block.slotAt(position);
-        left -= keyUnits(block.keyLength(slot));
+        remaining -= keyUnits(block.keyLength(slot));
         visit(history.moveTo(block, slot));
       }
       if (end < block.count) return undefined;
@@ -123,22 +123,22 @@ export class TreeIndex implements HistoryIndex {
     let block = this.#blockFor(from);
     const history = new KeyIndex(block, 0);
     let position = block.lowerBound(from);
-    let left = limit;
+    let remaining = limit;
     for (;;) {
       const { next, count } = block;
-      const emptied = new Set<number>();
-      for (; position < count && left > 0 && dropped.length < limit; position++) {
+      const emptiedSlots = new Set<number>();
+      for (; position < count && remaining > 0 && dropped.length < limit; position++) {
         const slot = block.slotAt(position);
-        left -= keyUnits(block.keyLength(slot));
-        if (!history.moveTo(block, slot).compact(revision, dropped)) emptied.add(slot);
+        remaining -= keyUnits(block.keyLength(slot));
+        if (!history.moveTo(block, slot).compact(revision, dropped)) emptiedSlots.add(slot);
       }
-      const rest = position < count ? block.keyAt(position) : undefined;
-      const onward = next?.keyAt(0);
-      this.#clean(block, emptied);
-      if (rest !== undefined || onward === undefined) return rest;
+      const resumeKey = position < count ? block.keyAt(position) : undefined;
+      const nextBlockKey = next?.keyAt(0);
+      this.#removeSlots(block, emptiedSlots);
+      if (resumeKey !== undefined || nextBlockKey === undefined) return resumeKey;
       // A merge may have moved visited keys into the next block.
-      block = this.#blockFor(onward);
-      position = block.lowerBound(onward);
+      block = this.#blockFor(nextBlockKey);
+      position = block.lowerBound(nextBlockKey);
     }
   }
 
@@ -146,8 +146,8 @@ export class TreeIndex implements HistoryIndex {
   *pack(): Slices<void> {
     const first = this.#blockFor("");
     if (first.count === 0) return;
-    this.#missing = undefined;
-    this.#foundKey = undefined;
+    this.#lastMiss = undefined;
+    this.#lastHitKey = undefined;
     this.#separatorBytes = 0;
     let level: Split[] = [];
     for (const block of yield* packBlocks(first, this.#pages)) {
@@ -157,7 +157,7 @@ export class TreeIndex implements HistoryIndex {
       level.push({ key: byteString(bytesOf(block.keyAt(0).slice(0, length))), right: block });
       if (level.length % SLICE_SEPARATORS === 0) yield;
     }
-    while (level.length > 1) level = parentsOf(level);
+    while (level.length > 1) level = buildParentLevel(level);
     this.#root = must(level[0]).right;
   }
 
@@ -168,11 +168,11 @@ export class TreeIndex implements HistoryIndex {
   }
 
   #insert(key: ByteString, version: KeyVersion): void {
-    const missing = this.#missing;
-    this.#missing = undefined;
-    this.#foundKey = undefined;
-    if (missing?.key === key && !missing.block.isFull) {
-      missing.block.insert(missing.position, key, version);
+    const lastMiss = this.#lastMiss;
+    this.#lastMiss = undefined;
+    this.#lastHitKey = undefined;
+    if (lastMiss?.key === key && !lastMiss.block.isFull) {
+      lastMiss.block.insert(lastMiss.position, key, version);
       return;
     }
     const split = this.#insertInto(this.#root, key, version);
@@ -185,21 +185,21 @@ export class TreeIndex implements HistoryIndex {
       this.#separatorBytes += split?.key.length ?? 0;
       return split;
     }
-    const at = upperBound(node.keys, key);
-    const split = this.#insertInto(node.children[at] as Node, key, version);
+    const childIndex = upperBound(node.keys, key);
+    const split = this.#insertInto(node.children[childIndex] as Node, key, version);
     if (!split) return undefined;
-    insertAt(node.keys, at, split.key);
-    insertAt(node.children, at + 1, split.right);
-    return node.children.length > WIDTH ? splitInner(node) : undefined;
+    insertAt(node.keys, childIndex, split.key);
+    insertAt(node.children, childIndex + 1, split.right);
+    return node.children.length > MAX_CHILDREN ? splitInner(node) : undefined;
   }
 
   /** Lets go of the keys in these slots, and of what versions that have been dropped took. */
-  #clean(block: KeyBlock, emptied: ReadonlySet<number>): void {
-    this.#missing = undefined;
-    this.#foundKey = undefined;
-    if (emptied.size === block.count) return this.#removeBlock(block);
-    block.retain((slot) => !emptied.has(slot));
-    if (emptied.size > 0 && block.count <= SPARSE_KEYS && block.bytes <= MAX_MERGED_BYTES) this.#merge(block);
+  #removeSlots(block: KeyBlock, emptiedSlots: ReadonlySet<number>): void {
+    this.#lastMiss = undefined;
+    this.#lastHitKey = undefined;
+    if (emptiedSlots.size === block.count) return this.#removeBlock(block);
+    block.retain((slot) => !emptiedSlots.has(slot));
+    if (emptiedSlots.size > 0 && block.count <= SPARSE_KEYS && block.bytes <= MAX_MERGED_BYTES) this.#merge(block);
   }
 
   /** A block's columns have a fixed size, so deleting scattered keys would free almost no memory without this. */
@@ -225,10 +225,10 @@ export class TreeIndex implements HistoryIndex {
   /** Takes the block of the key out of the tree below the node; returns whether the node is empty now. */
   #removeFrom(node: Node, key: ByteString): boolean {
     if (node instanceof KeyBlock) return true;
-    const at = upperBound(node.keys, key);
-    if (!this.#removeFrom(node.children[at] as Node, key)) return false;
-    node.children.splice(at, 1);
-    const [separator = ""] = node.keys.splice(Math.max(at - 1, 0), 1);
+    const childIndex = upperBound(node.keys, key);
+    if (!this.#removeFrom(node.children[childIndex] as Node, key)) return false;
+    node.children.splice(childIndex, 1);
+    const [separator = ""] = node.keys.splice(Math.max(childIndex - 1, 0), 1);
     this.#separatorBytes -= separator.length;
     return node.children.length === 0;
   }
@@ -252,16 +252,16 @@ function insertIntoBlock(block: KeyBlock, key: ByteString, version: KeyVersion):
 }
 
 /** The level above these nodes. Each node comes with the smallest key that belongs to it. */
-function parentsOf(level: readonly Split[]): Split[] {
-  return Array.from({ length: Math.ceil(level.length / WIDTH) }, (_, at) => {
-    const group = level.slice(at * WIDTH, (at + 1) * WIDTH);
+function buildParentLevel(level: readonly Split[]): Split[] {
+  return Array.from({ length: Math.ceil(level.length / MAX_CHILDREN) }, (_, parentIndex) => {
+    const group = level.slice(parentIndex * MAX_CHILDREN, (parentIndex + 1) * MAX_CHILDREN);
     const right = { keys: group.slice(1).map(({ key }) => key), children: group.map((child) => child.right) };
     return { key: must(group[0]).key, right };
   });
 }
 
-function splitInner(node: Inner): Split {
+function splitInner(node: InnerNode): Split {
   const half = node.children.length >> 1;
-  const right: Inner = { keys: node.keys.splice(half), children: node.children.splice(half) };
+  const right: InnerNode = { keys: node.keys.splice(half), children: node.children.splice(half) };
   return { key: must(node.keys.pop()), right };
 }

@@ -9,37 +9,37 @@ import { TreeIndex } from "./tree-index.ts";
 
 /** The index as a transaction sees it that has worked out changes and not written them yet. */
 export class TxnIndex implements HistoryIndex {
-  readonly #written: TreeIndex;
+  readonly #committedIndex: TreeIndex;
   readonly #changed = new LargeMap<KeyVersion>();
   /** The changed keys in order; made for the first scan, which few transactions need after a change. */
-  #inOrder: TreeIndex | undefined;
+  #sortedChanges: TreeIndex | undefined;
 
-  constructor(written: TreeIndex) {
-    this.#written = written;
+  constructor(committedIndex: TreeIndex) {
+    this.#committedIndex = committedIndex;
   }
 
   add(key: ByteString, version: KeyVersion): void {
     this.#changed.set(key, version);
-    this.#inOrder?.add(key, this.#inOrder.get(key), version);
+    this.#sortedChanges?.add(key, this.#sortedChanges.get(key), version);
   }
 
   get(key: ByteString): KeyHistory | undefined {
     const version = this.#changed.get(key);
-    return version ? new ChangedKey(this.#written, key, version) : this.#written.get(key);
+    return version ? new ChangedKey(this.#committedIndex, key, version) : this.#committedIndex.get(key);
   }
 
   scan(range: KeyRange, limit: number, visit: (history: KeyHistory) => void): KeyRange | undefined {
     const changed: ByteString[] = [];
     const restChanged = this.#orderedChanges().scan(range, limit, ({ key }) => changed.push(key));
     // Beyond the last of them there may be more that the next call has to see.
-    const seen: KeyRange = restChanged ? { from: range.from, to: restChanged.from, isSingle: false } : range;
+    const scanRange: KeyRange = restChanged ? { from: range.from, to: restChanged.from, isSingle: false } : range;
     let next = 0;
     const visitChanged = (isBefore: (key: ByteString) => boolean): void => {
       for (let key = changed[next]; key !== undefined && isBefore(key); key = changed[++next]) {
         visit(must(this.get(key)));
       }
     };
-    const rest = this.#written.scan(seen, limit, (history) => {
+    const rest = this.#committedIndex.scan(scanRange, limit, (history) => {
       const { key } = history;
       visitChanged((other) => other <= key);
       if (!this.#changed.has(key)) visit(history);
@@ -49,21 +49,21 @@ export class TxnIndex implements HistoryIndex {
   }
 
   #orderedChanges(): TreeIndex {
-    if (this.#inOrder) return this.#inOrder;
-    this.#inOrder = new TreeIndex();
-    for (const [key, version] of this.#changed) this.#inOrder.add(key, undefined, version);
-    return this.#inOrder;
+    if (this.#sortedChanges) return this.#sortedChanges;
+    this.#sortedChanges = new TreeIndex();
+    for (const [key, version] of this.#changed) this.#sortedChanges.add(key, undefined, version);
+    return this.#sortedChanges;
   }
 }
 
 /** A key that the transaction changes: its newest version is the transaction's, the others are in the index. */
 class ChangedKey implements KeyHistory {
-  readonly #written: TreeIndex;
+  readonly #committedIndex: TreeIndex;
   readonly key: ByteString;
   readonly #newest: KeyVersion;
 
-  constructor(written: TreeIndex, key: ByteString, newest: KeyVersion) {
-    this.#written = written;
+  constructor(committedIndex: TreeIndex, key: ByteString, newest: KeyVersion) {
+    this.#committedIndex = committedIndex;
     this.key = key;
     this.#newest = newest;
   }
@@ -89,6 +89,6 @@ class ChangedKey implements KeyHistory {
   }
 
   at(revision: Revision): KeyVersion | undefined {
-    return revision >= this.#newest.main ? this.#newest : this.#written.get(this.key)?.at(revision);
+    return revision >= this.#newest.main ? this.#newest : this.#committedIndex.get(this.key)?.at(revision);
   }
 }

@@ -6,7 +6,7 @@ import { RecordTable } from "./record-table.ts";
 const ENTRY_OVERHEAD = 96;
 
 /** The size of a generation before any read has missed. */
-const FIRST_GENERATION_BYTES = 8 * 1024 * 1024;
+const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
 /** A cache that is not read keeps this part of that: the latest writes, for a reader that may come. */
 const UNREAD_SHARE = 1 / 4;
 /** What is left of the cache's growth after a generation in which no read missed. */
@@ -86,7 +86,7 @@ export class ValueCache {
   }
 
   get #generationBytes(): number {
-    const bytes = Math.min(this.#maxGenerationBytes * this.#share(), FIRST_GENERATION_BYTES + this.#growthBytes);
+    const bytes = Math.min(this.#maxGenerationBytes * this.#share(), INITIAL_GENERATION_BYTES + this.#growthBytes);
     return this.#unreadGenerations < 2 ? bytes : bytes * UNREAD_SHARE;
   }
 

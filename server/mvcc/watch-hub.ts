@@ -1,10 +1,10 @@
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { keyUnits } from "../base/pace.ts";
-import { atOnce, type Slices } from "../base/slices.ts";
+import { runToCompletion, type Slices } from "../base/slices.ts";
 import { LargeMap } from "../base/large-map.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
-import { eventOf, type KeyChange } from "./events.ts";
+import { toWatchEvent, type KeyChange } from "./events.ts";
 import { IntervalTree } from "./interval-tree.ts";
 import { keyRange } from "./key-range.ts";
 import { passesFilter } from "./watch-target.ts";
@@ -27,7 +27,7 @@ const MAX_DELIVERIES_AT_ONCE = 10_000;
 /** How many events are delivered or skipped between two readings of the clock. */
 const SLICE_WORK = 1000;
 /** Limits the total length of one revision's event lists. Beyond it, watchers with more than one event read history. */
-const MAX_LISTED = 1_000_000;
+const MAX_LIST_ENTRIES = 1_000_000;
 
 type Group = Set<Watcher>;
 
@@ -52,7 +52,7 @@ export class WatchHub {
   }
 
   add(watcher: Watcher): void {
-    this.#groupOf(watcher).add(watcher);
+    this.#getOrCreateGroup(watcher).add(watcher);
     this.#watcherCount++;
   }
 
@@ -74,16 +74,16 @@ export class WatchHub {
    */
   notify(changes: readonly KeyChange[], revision: Revision): void {
     if (this.#watcherCount === 0 || changes.length === 0) return;
-    const [only] = changes;
-    if (only && changes.length === 1) this.#notifyOfOne(only, revision);
-    else atOnce(this.notifyInSlices(changes, revision));
+    const [onlyChange] = changes;
+    if (onlyChange && changes.length === 1) this.#notifySingleChange(onlyChange, revision);
+    else runToCompletion(this.notifyInSlices(changes, revision));
   }
 
   /**
    * Whether dispatching these changes would take too long for one event-loop iteration, given their number, the number
    * of their watchers and the length of their keys.
    */
-  isMuch(changes: readonly KeyChange[]): boolean {
+  needsSlices(changes: readonly KeyChange[]): boolean {
     if (this.#watcherCount === 0) return false;
     if (changes.length > MAX_EVENTS_AT_ONCE) return true;
     // Common case: there are too few watchers to matter, even if all of them match.
@@ -91,7 +91,7 @@ export class WatchHub {
     if (units * this.#watcherCount <= MAX_DELIVERIES_AT_ONCE) return false;
     let deliveries = 0;
     return changes.some(({ name }) => {
-      this.#groupsOf(name, ({ size }) => (deliveries += size * keyUnits(name.length)));
+      this.#visitMatchingGroups(name, ({ size }) => (deliveries += size * keyUnits(name.length)));
       return deliveries > MAX_DELIVERIES_AT_ONCE;
     });
   }
@@ -99,18 +99,18 @@ export class WatchHub {
   /** Like `notify`, but yields between slices. No other revision may be dispatched until it is done. */
   *notifyInSlices(changes: readonly KeyChange[], revision: Revision): Slices<void> {
     this.#isNotifying = true;
-    const wanted = new Map<Group, Event[] | "too many">();
-    let listed = 0;
+    const eventsByGroup = new Map<Group, Event[] | "too many">();
+    let listEntries = 0;
     let work = 0;
     for (const change of changes) {
       let event: Event | undefined;
-      this.#groupsOf(change.name, (group) => {
-        event ??= eventOf(change);
-        const theirs = wanted.get(group);
-        if (!theirs) wanted.set(group, [event]);
-        else if (theirs !== "too many") {
-          if (theirs.length < MAX_EVENTS_AT_ONCE && listed++ < MAX_LISTED) theirs.push(event);
-          else wanted.set(group, "too many");
+      this.#visitMatchingGroups(change.name, (group) => {
+        event ??= toWatchEvent(change);
+        const groupEvents = eventsByGroup.get(group);
+        if (!groupEvents) eventsByGroup.set(group, [event]);
+        else if (groupEvents !== "too many") {
+          if (groupEvents.length < MAX_EVENTS_AT_ONCE && listEntries++ < MAX_LIST_ENTRIES) groupEvents.push(event);
+          else eventsByGroup.set(group, "too many");
         }
         work += keyUnits(change.name.length);
       });
@@ -119,12 +119,12 @@ export class WatchHub {
       work = 0;
       yield;
     }
-    for (const [group, theirs] of wanted) {
-      const chosen = theirs === "too many" ? undefined : new ChosenEvents(theirs);
+    for (const [group, groupEvents] of eventsByGroup) {
+      const filteredEvents = groupEvents === "too many" ? undefined : new FilteredEvents(groupEvents);
       // The group may change during a yield. Removed watchers are skipped, and new ones start after this revision.
       for (const watcher of group) {
-        if (revision >= watcher.minRevision) handOver(watcher, chosen, revision);
-        work += 1 + (chosen?.all.length ?? 0);
+        if (revision >= watcher.minRevision) dispatchToWatcher(watcher, filteredEvents, revision);
+        work += 1 + (filteredEvents?.all.length ?? 0);
         if (work < SLICE_WORK) continue;
         work = 0;
         yield;
@@ -134,27 +134,27 @@ export class WatchHub {
   }
 
   /** The fast path for a revision with one change, which is the common case. All its watchers get the same array. */
-  #notifyOfOne(change: KeyChange, revision: Revision): void {
+  #notifySingleChange(change: KeyChange, revision: Revision): void {
     const watchers: Watcher[] = [];
-    this.#groupsOf(change.name, (group) => {
+    this.#visitMatchingGroups(change.name, (group) => {
       for (const watcher of group) if (revision >= watcher.minRevision) watchers.push(watcher);
     });
     if (watchers.length === 0) return;
-    const event = eventOf(change);
+    const event = toWatchEvent(change);
     const events = [event];
     for (const watcher of watchers) if (passesFilter(watcher, event)) watcher.deliver(events, revision);
   }
 
-  #groupsOf(key: ByteString, visit: (group: Group) => void): void {
+  #visitMatchingGroups(key: ByteString, visit: (group: Group) => void): void {
     const single = this.#byKey.get(key);
     if (single) visit(single);
     this.#byRange.stab(key, visit);
   }
 
-  #groupOf(watcher: Watcher): Group {
+  #getOrCreateGroup(watcher: Watcher): Group {
     const { from, to, isSingle } = keyRange(watcher.key, watcher.rangeEnd);
-    const known = isSingle ? this.#byKey.get(from) : this.#byRange.get(from, to);
-    if (known) return known;
+    const existingGroup = isSingle ? this.#byKey.get(from) : this.#byRange.get(from, to);
+    if (existingGroup) return existingGroup;
     const group: Group = new Set();
     if (isSingle) this.#byKey.set(from, group);
     else this.#byRange.add(from, to, group);
@@ -162,17 +162,17 @@ export class WatchHub {
   }
 }
 
-function handOver(watcher: Watcher, chosen: ChosenEvents | undefined, revision: Revision): void {
-  if (!chosen) {
+function dispatchToWatcher(watcher: Watcher, filteredEvents: FilteredEvents | undefined, revision: Revision): void {
+  if (!filteredEvents) {
     watcher.readLater(revision);
     return;
   }
-  const theirs = chosen.for(watcher);
-  if (theirs.length > 0) watcher.deliver(theirs, revision);
+  const watcherEvents = filteredEvents.forWatcher(watcher);
+  if (watcherEvents.length > 0) watcher.deliver(watcherEvents, revision);
 }
 
 /** The events for the watchers of the same keys. Watchers with the same filters get the same array. */
-class ChosenEvents {
+class FilteredEvents {
   readonly all: readonly Event[];
   #withoutPuts: readonly Event[] | undefined;
   #withoutDeletes: readonly Event[] | undefined;
@@ -181,7 +181,7 @@ class ChosenEvents {
     this.all = all;
   }
 
-  for({ noPut, noDelete }: Watcher): readonly Event[] {
+  forWatcher({ noPut, noDelete }: Watcher): readonly Event[] {
     if (noPut && noDelete) return [];
     if (noPut) return (this.#withoutPuts ??= this.all.filter((event) => passesFilter({ noPut, noDelete }, event)));
     if (noDelete)

@@ -1,7 +1,7 @@
 import { toBinary, type DescMessage } from "@bufbuild/protobuf";
 import { assert } from "../base/assert.ts";
 import { borrowBuffer } from "../base/lent-buffer.ts";
-import { atOnce, type Slices } from "../base/slices.ts";
+import { runToCompletion, type Slices } from "../base/slices.ts";
 import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
 import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
 import type { Fetching } from "./fetching.ts";
@@ -15,40 +15,40 @@ export const SLICE_BYTES = 2 * 1024 * 1024;
  * An answer that knows its form on the wire. A stored record is, byte for byte, the KeyValue that goes out, so an answer of any
  * size is put together from records as they are, with pauses. Its header must be complete before.
  */
-export abstract class WireAnswer {
-  #wire: Uint8Array | undefined;
+export abstract class WireResponse {
+  #encoded: Uint8Array | undefined;
 
   /** Works out how many bytes `writeTo` will write. */
   abstract measure(): Slices<number>;
   abstract writeTo(writer: WireWriter): Slices<void>;
 
   /** The message on the wire. It belongs to the caller, who may give it back (`base/lent-buffer`). A large answer cannot be read afterwards. */
-  takeWire(): Uint8Array {
-    const wire = this.#wire ?? this.encodeAtOnce();
-    this.#wire = undefined;
+  takeEncoded(): Uint8Array {
+    const encoded = this.#encoded ?? this.encodeAtOnce();
+    this.#encoded = undefined;
     this.release();
-    return wire;
+    return encoded;
   }
 
   /** The answer has left: what it has borrowed goes back. */
   release(): void {}
 
   /** The whole message, if it can be completed in memory that the answer has already. */
-  protected inPlace(): Uint8Array | undefined {
+  protected encodeInPlace(): Uint8Array | undefined {
     return undefined;
   }
 
   protected encodeAtOnce(): Uint8Array {
-    return atOnce(this.#write(atOnce(this.measure())));
+    return runToCompletion(this.#write(runToCompletion(this.measure())));
   }
 
   /** Makes the message with pauses, once there is room for it. With `isInPlace` a large range needs no room for a copy. */
   *encode(isInPlace = false): Fetching<void> {
-    this.#wire = isInPlace ? this.inPlace() : undefined;
-    if (this.#wire) return;
+    this.#encoded = isInPlace ? this.encodeInPlace() : undefined;
+    if (this.#encoded) return;
     const length = yield* this.measure();
     if (length >= SMALL_RESPONSE_BYTES) yield length;
-    this.#wire = yield* this.#write(length);
+    this.#encoded = yield* this.#write(length);
   }
 
   *#write(length: number): Slices<Uint8Array> {
@@ -60,8 +60,9 @@ export abstract class WireAnswer {
 }
 
 /** The codec of answers of which some know their form on the wire. */
-export function answerEncoder(schema: DescMessage): (answer: unknown) => Uint8Array {
-  return (answer) => (answer instanceof WireAnswer ? answer.takeWire() : toBinary(schema, answer as never));
+export function wireResponseEncoder(schema: DescMessage): (response: unknown) => Uint8Array {
+  return (response) =>
+    response instanceof WireResponse ? response.takeEncoded() : toBinary(schema, response as never);
 }
 
 /** Bytes of records, each in a field of its own. */

@@ -3,7 +3,7 @@ import { must } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { LeaseId, Revision } from "../base/ids.ts";
-import { KeyPrints } from "../base/key-prints.ts";
+import { KeyFingerprints } from "../base/key-prints.ts";
 import { keyUnits, type Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import { RevisionRows } from "../backend/revision-rows.ts";
@@ -14,7 +14,7 @@ import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import type { KeyLeases } from "./key-leases.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
-import type { MvccTallies } from "./mvcc-tallies.ts";
+import type { MvccStats } from "./mvcc-tallies.ts";
 import type { RangeView } from "./range-plan.ts";
 import { encodeRecord, encodeTombstone } from "./record-codec.ts";
 import { REVISION_BYTES, TOMBSTONE_BYTES, type RevisionKey } from "../backend/revision.ts";
@@ -29,7 +29,7 @@ export interface WriteTargets {
   readonly cache: ValueCache;
   readonly sizes: SizeAccounting;
   readonly leases: KeyLeases;
-  readonly tallies: MvccTallies;
+  readonly stats: MvccStats;
 }
 
 /** A change together with the encoded record that the store will hold. */
@@ -95,10 +95,10 @@ export class WriteTxn implements RangeView {
   readonly #changes: Change[] = [];
   /** The store's index plus the first `indexed` changes. Created on the first read after a change. */
   #index: TxnIndex | undefined;
-  #indexed = 0;
+  #indexedCount = 0;
   /** Fingerprints of the keys of the first `printed` changes. */
-  #prints: KeyPrints | undefined;
-  #printed = 0;
+  #fingerprints: KeyFingerprints | undefined;
+  #fingerprintedCount = 0;
   #operations = 0;
   #rowBytes = 0;
   #putBytes = 0;
@@ -115,8 +115,8 @@ export class WriteTxn implements RangeView {
   get index(): HistoryIndex {
     if (this.#changes.length === 0) return this.#targets.index;
     this.#index ??= new TxnIndex(this.#targets.index);
-    for (; this.#indexed < this.#changes.length; this.#indexed++) {
-      const { name, version } = must(this.#changes[this.#indexed]);
+    for (; this.#indexedCount < this.#changes.length; this.#indexedCount++) {
+      const { name, version } = must(this.#changes[this.#indexedCount]);
       this.#index.add(name, version);
     }
     return this.#index;
@@ -149,9 +149,9 @@ export class WriteTxn implements RangeView {
     return this.#operations;
   }
 
-  noteRange(): void {
+  countRange(): void {
     this.#operations++;
-    this.#view.noteRange();
+    this.#view.countRange();
   }
 
   /** The record of a change staged in this transaction; undefined for any other revision. */
@@ -164,11 +164,11 @@ export class WriteTxn implements RangeView {
     this.#puts++;
     this.#putBytes += key.length + value.length;
     const name = byteString(key);
-    const known = this.#known(key, name);
-    const isNew = known === undefined || !known.isAlive;
+    const existing = this.#findHistory(key, name);
+    const isNew = existing === undefined || !existing.isAlive;
     const main = this.#main;
-    const createRevision = isNew ? main : known.createRevision;
-    const version = isNew ? 1 : known.version + 1;
+    const createRevision = isNew ? main : existing.createRevision;
+    const version = isNew ? 1 : existing.version + 1;
     const sub = this.#changes.length;
     const record = encodeRecord(key, value, { createRevision, modRevision: main, version, lease });
     const rowBytes = REVISION_BYTES + record.length;
@@ -187,15 +187,15 @@ export class WriteTxn implements RangeView {
   deleteKey(key: Uint8Array, name = byteString(key)): KeyVersion | undefined {
     this.#operations++;
     this.#deletes++;
-    const known = this.#known(key, name);
-    return known?.isAlive ? this.#delete(name, known.newest()) : undefined;
+    const existing = this.#findHistory(key, name);
+    return existing?.isAlive ? this.#delete(name, existing.newest()) : undefined;
   }
 
   /** Stages the deletion of a range. Returns the deleted versions in key order if `wantsVersions`, and otherwise none. */
-  *deleteRange(range: KeyRange, pace: Pace, wantsVersions = false): Slices<readonly KeyVersion[]> {
+  *deleteRange(range: KeyRange, pace: Pace, shouldReturnVersions = false): Slices<readonly KeyVersion[]> {
     if (range.isSingle) {
       const deleted = this.deleteKey(bytesOf(range.from), range.from);
-      return deleted && wantsVersions ? [deleted] : [];
+      return deleted && shouldReturnVersions ? [deleted] : [];
     }
     this.#operations++;
     this.#deletes++;
@@ -211,7 +211,7 @@ export class WriteTxn implements RangeView {
         units += keyUnits(key?.length ?? 0);
         if (key === undefined) return;
         const version = this.#delete(key, history.newest());
-        if (wantsVersions) deleted.push(version);
+        if (shouldReturnVersions) deleted.push(version);
       });
       if (pace.isDue(units)) yield;
     }
@@ -222,12 +222,12 @@ export class WriteTxn implements RangeView {
    * A key's history as this transaction sees it. Few transactions write a key twice, so fingerprints let most of them
    * avoid building an index of their own.
    */
-  #known(key: Uint8Array, name: ByteString): KeyHistory | undefined {
+  #findHistory(key: Uint8Array, name: ByteString): KeyHistory | undefined {
     if (this.#changes.length === 0) return this.#targets.index.get(name);
-    this.#prints ??= new KeyPrints();
-    for (; this.#printed < this.#changes.length; this.#printed++)
-      this.#prints.add(must(this.#changes[this.#printed]).key);
-    return (this.#prints.mayHave(key) ? this.index : this.#targets.index).get(name);
+    this.#fingerprints ??= new KeyFingerprints();
+    for (; this.#fingerprintedCount < this.#changes.length; this.#fingerprintedCount++)
+      this.#fingerprints.add(must(this.#changes[this.#fingerprintedCount]).key);
+    return (this.#fingerprints.mayHave(key) ? this.index : this.#targets.index).get(name);
   }
 
   /**
@@ -242,11 +242,11 @@ export class WriteTxn implements RangeView {
     if (this.#changes.some(({ name }) => (units += keyUnits(name.length)) > SLICE_CHANGES))
       return this.#writeInSlices();
     for (const change of this.#changes) {
-      this.#toIndex(change);
-      this.#toLeases(change);
+      this.#writeToIndex(change);
+      this.#updateLease(change);
       this.#targets.buffer.putRevision(change.version, change.record);
     }
-    this.#count();
+    this.#updateStats();
     return undefined;
   }
 
@@ -254,12 +254,12 @@ export class WriteTxn implements RangeView {
     const { buffer, leases } = this.#targets;
     const rows = new RevisionRows();
     yield* this.#eachInSlices((change) => {
-      this.#toIndex(change);
+      this.#writeToIndex(change);
       rows.append(change.version, change.record);
     });
-    yield* leases.changing(this.#eachInSlices((change) => this.#toLeases(change)));
+    yield* leases.updateInSlices(this.#eachInSlices((change) => this.#updateLease(change)));
     buffer.putRevisions(rows);
-    this.#count();
+    this.#updateStats();
   }
 
   *#eachInSlices(write: (change: Change) => void): Slices<void> {
@@ -273,24 +273,24 @@ export class WriteTxn implements RangeView {
     }
   }
 
-  #toIndex({ name, version, record }: Change): void {
+  #writeToIndex({ name, version, record }: Change): void {
     const { index, cache } = this.#targets;
     index.add(name, index.get(name), version);
     if (!version.isTombstone) cache.set(version.main, version.sub, record);
   }
 
-  #toLeases({ name, lease }: Change): void {
+  #updateLease({ name, lease }: Change): void {
     const { leases } = this.#targets;
     if (lease === 0n) leases.detach(name);
     else leases.attach(name, lease);
   }
 
-  #count(): void {
-    const { sizes, tallies } = this.#targets;
-    sizes.added(this.#rowBytes, this.#changes.length);
-    tallies.puts += this.#puts;
-    tallies.putBytes += this.#putBytes;
-    tallies.deletes += this.#deletes;
+  #updateStats(): void {
+    const { sizes, stats } = this.#targets;
+    sizes.addRows(this.#rowBytes, this.#changes.length);
+    stats.puts += this.#puts;
+    stats.putBytes += this.#putBytes;
+    stats.deletes += this.#deletes;
   }
 
   #delete(name: ByteString, newest: KeyVersion): KeyVersion {

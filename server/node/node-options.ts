@@ -2,7 +2,7 @@ import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
 import type { Store } from "../backend/store.ts";
-import type { LogTallies } from "../consensus/log-tallies.ts";
+import type { LogStats } from "../consensus/log-tallies.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
 import type { Log, LogClient, LogStart } from "../ports/log.ts";
@@ -10,9 +10,9 @@ import type { FlushLimits } from "../replica/store/flush-limits.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
-import type { EarlyCallers, InitialCluster, MemberIdentity } from "../volume/bootstrap.ts";
+import type { FindEarlyPeers, InitialCluster, MemberIdentity } from "../volume/bootstrap.ts";
 import type { DataFolder } from "../volume/data-folder.ts";
-import type { NodeTallies } from "../replica/node-tallies.ts";
+import type { NodeStats } from "../replica/node-tallies.ts";
 import type { SameUrls } from "../volume/same-urls.ts";
 import type { Recovered } from "../volume/recovered.ts";
 import type { BacklogSpace } from "../consensus/log-backlog.ts";
@@ -72,7 +72,7 @@ export interface NodeConfig {
 }
 
 /** The world that a member lives in, real or simulated. */
-export interface NodeWorld {
+export interface NodeDependencies {
   readonly disk: Disk;
   readonly folder: DataFolder;
   /** Bytes after which the log begins a new file; etcd's unless it is given. */
@@ -85,19 +85,19 @@ export interface NodeWorld {
   readonly random: Random;
   readonly logger: Logger;
   /** What the member counts with; one of its own if it is not given. */
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
   /** Questions to other members: as one of this cluster, or as nobody yet. */
-  readonly callsFrom: (clusterId: ClusterId | undefined) => PeerCalls;
+  readonly createPeerCalls: (clusterId: ClusterId | undefined) => PeerCalls;
   /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
   readonly sameUrls?: SameUrls | undefined;
-  readonly earlyPeers?: EarlyCallers | undefined;
+  readonly earlyPeers?: FindEarlyPeers | undefined;
   /**
    * Awaited once the member's log is on disk and before it says or hears anything: what has to be durable before others
    * can know of this member. If it rejects, the start has failed and nobody has heard of it.
    */
-  readonly beforeTakingPart?: ((member: MemberIdentity) => Promise<void>) | undefined;
+  readonly beforeParticipating?: ((member: MemberIdentity) => Promise<void>) | undefined;
   /** Starts consensus for the recovered member and connects it to its peers. */
-  readonly openLog: (start: LogStart, parts: LogParts) => Log;
+  readonly openLog: (start: LogStart, components: LogComponents) => Log;
   /** A failed disk or a bug: ends the process. Must not return to the caller's turn. */
   readonly onFatal: (error: unknown) => void;
   /** This member was removed from the cluster: the process has to end. `advice`: what a person can do if only others say so. */
@@ -105,9 +105,9 @@ export interface NodeWorld {
 }
 
 /** What a log has besides its start. */
-export interface LogParts {
+export interface LogComponents {
   readonly wal: Recovered["wal"];
   readonly backlogSpace: BacklogSpace;
-  readonly tallies: LogTallies;
+  readonly stats: LogStats;
   readonly client: LogClient;
 }

@@ -13,7 +13,7 @@ import { AutoCompactor } from "../replica/store/auto-compactor.ts";
 import { PauseDetector } from "../consensus/pause-detector.ts";
 import { CorruptionCheck } from "../replica/integrity/corruption-check.ts";
 import { ApplyFailureCheck } from "../replica/integrity/apply-failure-check.ts";
-import { FactReactions } from "../replica/fact-reactions.ts";
+import { ApplyEffects } from "../replica/fact-reactions.ts";
 import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
 import { Leadership } from "../replica/leadership.ts";
 import { LeaseExpiry } from "../replica/lease-expiry.ts";
@@ -21,38 +21,38 @@ import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
 import { Node } from "./node.ts";
-import type { NodeConfig, NodeWorld } from "./node-options.ts";
+import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { DivergedHistoryError } from "../replica/integrity/diverged-history-error.ts";
-import { peerQuestions } from "../replica/peer-questions.ts";
-import type { Asker } from "../replica/proposals.ts";
+import { createPeerRequestHandlers } from "../replica/peer-questions.ts";
+import type { RequestContext } from "../replica/proposals.ts";
 import { encodeCommand, type Command } from "../replica/command.ts";
 import type { Recovered } from "../volume/recovered.ts";
 import { confStateAfter } from "../raft/change-members.ts";
-import { makeRequestParts, type RequestParts } from "./request-parts.ts";
+import { makeRequestComponents, type RequestComponents } from "./request-parts.ts";
 import { SnapshotTransfer } from "../replica/snapshots/snapshot-transfer.ts";
 import { SpaceAlarm } from "../replica/space-alarm.ts";
-import { makeStateParts, type StateParts } from "./state-parts.ts";
-import { toldRemoval } from "./told-removal.ts";
+import { makeStateComponents, type StateComponents } from "./state-parts.ts";
+import { removalHandler } from "./told-removal.ts";
 import { VersionMonitor } from "../replica/members/version-monitor.ts";
 
 /** How long a removed member waits before it exits, so that the responses to its pending requests can be sent. */
-const LAST_ANSWERS_MS = 100;
+const REMOVAL_EXIT_DELAY_MS = 100;
 
 /** A running member. It creates the components and routes the events between them, so all the wiring is here. */
 export class NodeRuntime {
   readonly #config: NodeConfig;
-  readonly #world: NodeWorld;
+  readonly #dependencies: NodeDependencies;
   readonly #recovered: Recovered;
   readonly #calls: PeerCalls;
-  readonly #state: StateParts;
+  readonly #state: StateComponents;
   readonly #pauseDetector: PauseDetector;
   readonly #leadership: Leadership;
-  readonly #requests: RequestParts;
+  readonly #requests: RequestComponents;
   readonly #failureCheck: ApplyFailureCheck;
   readonly #applyQueue: ApplyQueue;
   readonly #log: Log;
   readonly #spaceAlarm: SpaceAlarm;
-  readonly #reactions: FactReactions;
+  readonly #effects: ApplyEffects;
   readonly #versions: VersionMonitor;
   readonly #leases: LeaseExpiry;
   readonly #changes: MemberChanges;
@@ -64,12 +64,12 @@ export class NodeRuntime {
   readonly #publisher: MemberPublisher;
   #isStopping = false;
 
-  constructor(config: NodeConfig, world: NodeWorld, recovered: Recovered, machine: StateMachineOptions) {
+  constructor(config: NodeConfig, dependencies: NodeDependencies, recovered: Recovered, machine: StateMachineOptions) {
     this.#config = config;
-    this.#world = world;
+    this.#dependencies = dependencies;
     this.#recovered = recovered;
-    this.#calls = world.callsFrom(recovered.clusterId);
-    this.#state = makeStateParts(config, world, recovered, machine, () => this.#log);
+    this.#calls = dependencies.createPeerCalls(recovered.clusterId);
+    this.#state = makeStateComponents(config, dependencies, recovered, machine, () => this.#log);
     this.#pauseDetector = this.#makePauseDetector();
     const leadership = new Leadership(this.#pauseDetector);
     this.#leadership = leadership;
@@ -78,17 +78,17 @@ export class NodeRuntime {
     this.#applyQueue = this.#makeApplyQueue();
     this.#log = this.#openLog();
     const { selfId, clusterId, replica } = recovered;
-    const { clock, logger, onFatal: onFailure } = world;
+    const { clock, logger, onFatal: onFailure } = dependencies;
     const shared = { selfId, replica, leadership, clock, calls: this.#calls, logger, propose: this.#propose };
-    const catchUp = (): Promise<void> => this.#requests.readGate.pass();
+    const catchUp = (): Promise<void> => this.#requests.readGate.wait();
     const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
     this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
-    this.#reactions = this.#makeReactions();
+    this.#effects = this.#makeEffects();
     this.#versions = new VersionMonitor({ ...shared, log: this.#log });
     this.#leases = new LeaseExpiry({
       ...shared,
       workQueue: this.#state.workQueue,
-      tallies: this.#state.tallies,
+      stats: this.#state.stats,
       electionTimeoutMs,
       requestTimeoutMs,
       hasFastKeepAlive: config.hasFastKeepAlive,
@@ -133,7 +133,7 @@ export class NodeRuntime {
   /** Creates the facade through which the API services use this member. */
   node(): Node {
     const { selfId, clusterId, replica } = this.#recovered;
-    const { clock, logger } = this.#world;
+    const { clock, logger } = this.#dependencies;
     const { applied } = this.#state;
     const leadership = this.#leadership;
     const members = new MemberService({
@@ -141,7 +141,7 @@ export class NodeRuntime {
       leadership,
       clock,
       changes: this.#changes,
-      tallies: this.#state.tallies,
+      stats: this.#state.stats,
       calls: this.#calls,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
     });
@@ -150,7 +150,7 @@ export class NodeRuntime {
       selfId,
       clusterId,
       replica,
-      clock: this.#world.clientClock ?? clock,
+      clock: this.#dependencies.clientClock ?? clock,
       logger,
       leadership,
       members,
@@ -164,41 +164,41 @@ export class NodeRuntime {
       },
       propose: this.#propose,
       spaceAlarm: this.#spaceAlarm,
-      transferLeader: (target) => this.#transfer.to(target, this.#requests.requestTimeoutMs),
+      transferLeader: (target) => this.#transfer.transferTo(target, this.#requests.requestTimeoutMs),
       published: this.#publisher.published,
-      checkCorruption: () => this.#corruption.beforeServing(),
-      transferAway: () => this.#transfer.away(2 * this.#requests.electionTimeoutMs).catch(() => false),
+      checkCorruption: () => this.#corruption.runInitialCheck(),
+      transferAway: () => this.#transfer.transferAway(2 * this.#requests.electionTimeoutMs).catch(() => false),
       stop: () => this.#stop(),
     });
   }
 
-  readonly #propose = (command: Command, caller?: Caller, asker?: Asker) =>
-    this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), asker, operationName(command));
+  readonly #propose = (command: Command, caller?: Caller, context?: RequestContext) =>
+    this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), context, operationName(command));
   readonly #tick = (): void => {
-    this.#pauseDetector.look();
+    this.#pauseDetector.check();
   };
 
   #makePauseDetector(): PauseDetector {
     return new PauseDetector({
-      clock: this.#world.clock,
+      clock: this.#dependencies.clock,
       tickMs: this.#config.tickMs,
-      hearCluster: () => this.#requests.readGate.pass(),
-      onStandstill: (stoodMs) => {
-        this.#world.logger.warn("process pause detected", { took: `${stoodMs.toFixed(0)}ms` });
-        this.#leadership.afterStandstill(stoodMs);
-        this.#requests.logins.afterStandstill(stoodMs);
+      confirmLeader: () => this.#requests.readGate.wait(),
+      onPause: (pausedMs) => {
+        this.#dependencies.logger.warn("process pause detected", { took: `${pausedMs.toFixed(0)}ms` });
+        this.#leadership.afterPause(pausedMs);
+        this.#requests.logins.afterPause(pausedMs);
       },
       onCurrent: (sinceMs) => {
         this.#leases.postpone(sinceMs);
-        if (this.#leadership.isLeader) this.#versions.onOffice();
+        if (this.#leadership.isLeader) this.#versions.onLeadershipConfirmed();
       },
     });
   }
 
-  #makeRequests(): RequestParts {
-    return makeRequestParts({
+  #makeRequests(): RequestComponents {
+    return makeRequestComponents({
       config: this.#config,
-      world: this.#world,
+      dependencies: this.#dependencies,
       recovered: this.#recovered,
       state: this.#state,
       leadership: this.#leadership,
@@ -208,39 +208,39 @@ export class NodeRuntime {
 
   #makeFailureCheck(): ApplyFailureCheck {
     const { selfId, replica } = this.#recovered;
-    const { clock, logger, onFatal: onFailure } = this.#world;
+    const { clock, logger, onFatal: onFailure } = this.#dependencies;
     const { flusher } = this.#state;
     return new ApplyFailureCheck({ selfId, replica, flusher, clock, logger, onFailure, calls: this.#calls });
   }
 
   #makeApplyQueue(): ApplyQueue {
-    const { applied, reader, flusher, localSnapshotter, indexSaver, tallies } = this.#state;
+    const { applied, reader, flusher, localSnapshotter, indexSaver, stats } = this.#state;
     return new ApplyQueue({
-      tallies,
+      stats,
       applied,
       reader,
       flusher,
       replica: this.#recovered.replica,
-      clock: this.#world.clock,
+      clock: this.#dependencies.clock,
       proposals: this.#requests.proposals,
       onConfOutcome: (outcome, change) => {
         this.#onConfOutcome(outcome, change);
       },
       onFacts: (facts) => {
-        this.#reactions.onFacts(facts);
+        this.#effects.onFacts(facts);
       },
       onBatchApplied: () => {
         localSnapshotter.onApplied();
         indexSaver.onApplied();
       },
-      onEntryFailed: (index, cause) => this.#failureCheck.passOver(index, cause),
-      onFailure: this.#world.onFatal,
+      onEntryFailed: (index, cause) => this.#failureCheck.confirmSkip(index, cause),
+      onFailure: this.#dependencies.onFatal,
     });
   }
 
   #openLog(): Log {
-    const { selfId, clusterId, replica, peers, isFresh, log, wal, mark, removalMark } = this.#recovered;
-    const { tickMs, electionTicks, preVote, callersMs, snapshotCatchUpEntries } = this.#config;
+    const { selfId, clusterId, replica, peers, isFresh, log, wal, logIdentity, removalMarker } = this.#recovered;
+    const { tickMs, electionTicks, preVote, callersMs: peerDialWindowMs, snapshotCatchUpEntries } = this.#config;
     const { members, removedIds } = replica.machine.membership;
     const start: LogStart = {
       selfId,
@@ -248,27 +248,27 @@ export class NodeRuntime {
       tickMs,
       electionTicks,
       preVote,
-      callersMs,
+      peerDialWindowMs,
       members,
       removedIds,
       isFresh,
       catchUpBytes: this.#config.logBytes,
       catchUpEntries: snapshotCatchUpEntries,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
-      founders: peers,
+      initialPeers: peers,
       recovered: log,
-      dataOrigin: mark.origin,
-      log: mark.log,
-      pastRemoval: removalMark.found,
-      refutedClaimants: removalMark.refuted,
+      dataOrigin: logIdentity.origin,
+      logId: logIdentity.logId,
+      pastRemoval: removalMarker.pastRemoval,
+      refutedReporters: removalMarker.refuted,
     };
-    const { tallies, backlogSpace } = this.#state;
-    return this.#world.openLog(start, { wal, backlogSpace, tallies: tallies.log, client: this.#logClient() });
+    const { stats, backlogSpace } = this.#state;
+    return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client: this.#logClient() });
   }
 
   /** The callbacks through which the Raft log reaches the state machine's side. */
   #logClient(): LogClient {
-    const { replica, peers, removalMark } = this.#recovered;
+    const { replica, peers, removalMarker } = this.#recovered;
     const { proposals, readGate } = this.#requests;
     return {
       proposals,
@@ -289,33 +289,34 @@ export class NodeRuntime {
       },
       dropSnapshot: (store) => this.#snapshots.dropSnapshot(store),
       installSnapshot: (snapshot) => this.#snapshots.installSnapshot(snapshot),
-      questions: peerQuestions({
+      requestHandlers: createPeerRequestHandlers({
         replica,
-        founders: peers,
+        initialMembers: peers,
         failureCheck: this.#failureCheck,
         hashing: this.#state.hashing,
         leases: () => this.#leases,
         changes: () => this.#changes,
-        linearizable: () => readGate.pass(),
+        linearizable: () => readGate.wait(),
       }),
-      ...toldRemoval({
-        mark: removalMark,
+      ...removalHandler({
+        marker: removalMarker,
         isStopping: () => this.#isStopping,
         onRemoved: (advice) => {
           this.#onSelfRemoved(advice);
         },
-        onFatal: this.#world.onFatal,
+        onFatal: this.#dependencies.onFatal,
       }),
-      onOtherData: (isOutvoted) => {
+      onOriginMismatch: (isOutvoted) => {
         // An empty member exits too: it loses nothing, and must not bootstrap a cluster that was meant to be restored.
-        if (isOutvoted || replica.machine.mvcc.currentRevision === 1) this.#world.onFatal(new DivergedHistoryError());
+        if (isOutvoted || replica.machine.mvcc.currentRevision === 1)
+          this.#dependencies.onFatal(new DivergedHistoryError());
       },
     };
   }
 
-  #makeReactions(): FactReactions {
-    const { clock, logger } = this.#world;
-    return new FactReactions({
+  #makeEffects(): ApplyEffects {
+    const { clock, logger } = this.#dependencies;
+    return new ApplyEffects({
       replica: this.#recovered.replica,
       selfId: this.#recovered.selfId,
       clock,
@@ -324,10 +325,10 @@ export class NodeRuntime {
       compactor: this.#state.compactor,
       logins: this.#requests.logins,
       spaceAlarm: this.#spaceAlarm,
-      onClusterVersion: (isLower) => {
+      onClusterVersion: (isDowngrade) => {
         // Snapshot at a downgrade, because the older release must be able to read the log after the last snapshot.
-        if (isLower) this.#state.localSnapshotter.force();
-        this.#versions.updateStorage().catch(this.#world.onFatal);
+        if (isDowngrade) this.#state.localSnapshotter.force();
+        this.#versions.updateStorage().catch(this.#dependencies.onFatal);
       },
       onSelfRemoved: () => {
         this.#onSelfRemoved();
@@ -342,24 +343,24 @@ export class NodeRuntime {
       replica,
       log: this.#log,
       leadership: this.#leadership,
-      clock: this.#world.clock,
+      clock: this.#dependencies.clock,
       nextId: this.#requests.nextId,
       strictReconfigCheck: this.#config.strictReconfigCheck,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
-      moveLeaderFrom: (id) => this.#transfer.from(id, 2 * this.#requests.electionTimeoutMs),
-      canUseJoint: (mustAnswer) => this.#versions.allAreKvorum(mustAnswer),
+      moveLeaderFrom: (id) => this.#transfer.transferFrom(id, 2 * this.#requests.electionTimeoutMs),
+      canUseJoint: (mustRespond) => this.#versions.allAreKvorum(mustRespond),
     });
   }
 
   #onLeader(leader: NodeId, isLeader: boolean): void {
     const previous = this.#leadership.leader;
     // A new leader learns what its predecessors committed only when its own first entry commits.
-    if (isLeader && !this.#leadership.isLeader) this.#pauseDetector.doubt();
-    this.#leadership.update(leader, isLeader, this.#world.clock.monotonicMs());
+    if (isLeader && !this.#leadership.isLeader) this.#pauseDetector.requireConfirmation();
+    this.#leadership.update(leader, isLeader, this.#dependencies.clock.monotonicMs());
     if (leader === previous) return;
-    this.#recovered.removalMark.onLeader(leader);
+    this.#recovered.removalMarker.onLeader(leader);
     if (leader !== NO_NODE) this.#requests.readGate.onLeaderChanged();
-    this.#world.logger.info(leader === NO_NODE ? "lost leader" : "elected leader", {
+    this.#dependencies.logger.info(leader === NO_NODE ? "lost leader" : "elected leader", {
       "local-member-id": hexId(this.#recovered.selfId),
       leader: hexId(leader),
       previous: hexId(previous),
@@ -371,9 +372,9 @@ export class NodeRuntime {
     const { replica } = this.#recovered;
     replica.confState = confStateAfter(replica.confState, outcome.effective);
     this.#log.applyConfChange(outcome.effective);
-    this.#reactions.onFacts(outcome.facts);
+    this.#effects.onFacts(outcome.facts);
     this.#changes.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
-    this.#world.logger.info("applied a configuration change through raft", {
+    this.#dependencies.logger.info("applied a configuration change through raft", {
       index: outcome.index,
       voters: replica.confState.voters.map(hexId),
       "voters-outgoing": replica.confState.votersOutgoing.map(hexId),
@@ -386,14 +387,14 @@ export class NodeRuntime {
     if (this.#isStopping) return;
     this.#isStopping = true;
     this.#changes.onSelfRemoved();
-    this.#endRequests();
-    this.#world.clock.after(LAST_ANSWERS_MS, () => {
-      this.#world.onRemoved(advice);
+    this.#failPendingRequests();
+    this.#dependencies.clock.after(REMOVAL_EXIT_DELAY_MS, () => {
+      this.#dependencies.onRemoved(advice);
     });
   }
 
   /** Fails every request that is waiting for the log with the fault "stopped". */
-  #endRequests(): void {
+  #failPendingRequests(): void {
     this.#requests.proposals.fail("stopped");
     this.#requests.readGate.fail("stopped");
     this.#changes.fail();
@@ -410,9 +411,9 @@ export class NodeRuntime {
     this.#leases.stop();
     this.#corruption.stop();
     this.#autoCompactor?.stop();
-    this.#endRequests();
+    this.#failPendingRequests();
     await this.#log.stop();
-    await this.#recovered.removalMark.stop();
+    await this.#recovered.removalMarker.stop();
     this.#failureCheck.stop();
     await this.#applyQueue.pauseWhenIdle();
     this.#state.indexSaver.stop();

@@ -20,11 +20,11 @@ import type { LeaseExpiry } from "../replica/lease-expiry.ts";
 import type { Logins } from "../replica/logins.ts";
 import type { MemberService } from "../replica/members/member-service.ts";
 import type { NodeConfig } from "./node-options.ts";
-import type { NodeTallies } from "../replica/node-tallies.ts";
-import type { Asker } from "../replica/proposals.ts";
+import type { NodeStats } from "../replica/node-tallies.ts";
+import type { RequestContext } from "../replica/proposals.ts";
 import type { SpaceAlarm } from "../replica/space-alarm.ts";
 import type { Command } from "../replica/command.ts";
-import type { ReadGate } from "../consensus/read-gate.ts";
+import type { ReadBarrier } from "../consensus/read-gate.ts";
 import type { Replica } from "../volume/replica.ts";
 import type { SnapshotReader } from "../replica/snapshots/snapshot-slots.ts";
 import type { SnapshotSource, TakenSnapshot } from "../replica/snapshots/snapshot-source.ts";
@@ -40,7 +40,7 @@ export interface RaftStatus {
 }
 
 /** The components behind a `Node`. `node-runtime` creates and connects them. */
-export interface NodeParts {
+export interface NodeComponents {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly config: NodeConfig;
@@ -49,7 +49,7 @@ export interface NodeParts {
   readonly logger: Logger;
   readonly applied: AppliedIndex;
   readonly leadership: Leadership;
-  readonly readGate: ReadGate;
+  readonly readGate: ReadBarrier;
   readonly reader: StoreReader;
   readonly watchers: Watchers;
   readonly leases: LeaseExpiry;
@@ -59,10 +59,10 @@ export interface NodeParts {
   readonly hashing: Hashing;
   readonly snapshots: SnapshotSource;
   readonly defragmenter: Defragmenter;
-  readonly tallies: NodeTallies;
+  readonly stats: NodeStats;
   readonly openReads: () => number;
   readonly raftStatus: () => RaftStatus;
-  readonly propose: (command: Command, caller?: Caller, asker?: Asker) => Promise<Outcome>;
+  readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<Outcome>;
   readonly spaceAlarm: SpaceAlarm;
   readonly transferLeader: (target: NodeId) => Promise<void>;
   /** Resolves once this member's name and client URLs have been published through Raft. */
@@ -74,56 +74,56 @@ export interface NodeParts {
 
 /** A member as the API services see it. This facade is the only path from an RPC to the replicated state. */
 export class Node {
-  readonly #parts: NodeParts;
+  readonly #components: NodeComponents;
 
-  constructor(parts: NodeParts) {
-    this.#parts = parts;
+  constructor(components: NodeComponents) {
+    this.#components = components;
   }
 
   get selfId(): NodeId {
-    return this.#parts.selfId;
+    return this.#components.selfId;
   }
 
   get clusterId(): ClusterId {
-    return this.#parts.clusterId;
+    return this.#components.clusterId;
   }
 
   get config(): NodeConfig {
-    return this.#parts.config;
+    return this.#components.config;
   }
 
   get clock(): Clock {
-    return this.#parts.clock;
+    return this.#components.clock;
   }
 
   get logger(): Logger {
-    return this.#parts.logger;
+    return this.#components.logger;
   }
 
   /** The replicated state as applied on this member. Do not keep the object: installing a snapshot replaces it. */
   get machine(): StateMachine {
-    return this.#parts.replica.machine;
+    return this.#components.replica.machine;
   }
 
   get leadership(): Leadership {
-    return this.#parts.leadership;
+    return this.#components.leadership;
   }
 
   get leases(): LeaseExpiry {
-    return this.#parts.leases;
+    return this.#components.leases;
   }
 
   /** The logins that use simple tokens. */
   get logins(): Logins {
-    return this.#parts.logins;
+    return this.#components.logins;
   }
 
   get members(): MemberService {
-    return this.#parts.members;
+    return this.#components.members;
   }
 
   get raftStatus(): RaftStatus {
-    return this.#parts.raftStatus();
+    return this.#components.raftStatus();
   }
 
   /** Whether this member is a learner. As in etcd, a learner rejects most RPCs, but serves serializable reads. */
@@ -135,8 +135,8 @@ export class Node {
    * Proposes a command to Raft on behalf of `caller`. Resolves with the outcome of applying it, which may be a fault.
    * If `asker` is canceled before Raft accepts the proposal, it is dropped.
    */
-  propose(command: Command, caller?: Caller, asker?: Asker): Promise<Outcome> {
-    return this.#parts.propose(command, caller, asker);
+  propose(command: Command, caller?: Caller, context?: RequestContext): Promise<Outcome> {
+    return this.#components.propose(command, caller, context);
   }
 
   /**
@@ -145,79 +145,79 @@ export class Node {
    */
   checkQuota(request: InternalRaftRequest): Promise<void> | undefined {
     const costBytes = quotaCost(operationOf(request));
-    return this.machine.quota.fits(costBytes) ? undefined : this.#parts.spaceAlarm.admit(costBytes);
+    return this.machine.quota.fits(costBytes) ? undefined : this.#components.spaceAlarm.admit(costBytes);
   }
 
   /** Resolves once this member has applied every write committed before the call, so that a read is linearizable. */
   linearizable(): Promise<void> {
-    return this.#parts.readGate.pass();
+    return this.#components.readGate.wait();
   }
 
   /**
    * Runs a read. A short read whose data is in memory returns synchronously, and a long one runs in time slices. The
    * read is abandoned if `asker` is canceled.
    */
-  read<T>(work: Fetching<T>, asker?: Asker): T | Promise<T> {
-    return this.#parts.reader.run(work, asker);
+  read<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
+    return this.#components.reader.run(work, context);
   }
 
   /** Reserves memory for a large response. Returns undefined if it is available now, or else a promise to wait for. */
-  makeRoom(asker: Asker, bytes: number): Promise<void> | undefined {
-    return this.#parts.reader.makeRoom(asker, bytes);
+  reserveMemory(context: RequestContext, bytes: number): Promise<void> | undefined {
+    return this.#components.reader.reserveMemory(context, bytes);
   }
 
   /** Starts a group of reads. The current revisions stay readable until the group is released. */
   holdReads(): HeldReads {
-    return this.#parts.reader.hold();
+    return this.#components.reader.hold();
   }
 
   /** Builds the response of an applied entry, and fetches the stored values that it needs, such as `prev_kv`. */
-  resolve<T>(deferred: Deferred<T>, asker?: Asker): T | Promise<T> {
-    return this.#parts.reader.resolve(deferred, asker);
+  resolve<T>(deferred: Deferred<T>, context?: RequestContext): T | Promise<T> {
+    return this.#components.reader.resolve(deferred, context);
   }
 
   watch(target: Omit<WatchTarget, "minRevision">, startRevision: Revision, sink: WatchSink): WatchHandle {
-    return this.#parts.watchers.add(target, startRevision, sink);
+    return this.#components.watchers.add(target, startRevision, sink);
   }
 
   /** This member's counters since the process started. */
-  get tallies(): NodeTallies {
-    return this.#parts.tallies;
+  get stats(): NodeStats {
+    return this.#components.stats;
   }
 
   /** The number of reads in progress that keep a compaction from deleting rows. */
   get openReads(): number {
-    return this.#parts.openReads();
+    return this.#components.openReads();
   }
 
   get watcherCounts(): { readonly all: number; readonly behind: number } {
-    return { all: this.#parts.watchers.watcherCount, behind: this.#parts.watchers.behindCount };
+    return { all: this.#components.watchers.watcherCount, behind: this.#components.watchers.behindCount };
   }
 
   /** Resolves once the compaction to `revision` has deleted its rows from the store, so that a crash cannot undo it. */
   compactionFinished(revision: Revision): Promise<void> {
-    return this.#parts.compactor.flushed(revision);
+    return this.#components.compactor.flushed(revision);
   }
 
-  hashKv(revision: Revision, asker?: Asker): Promise<HashKvResult> {
-    return this.#parts.hashing.hashKv(revision, asker);
+  hashKv(revision: Revision, context?: RequestContext): Promise<HashKvResult> {
+    return this.#components.hashing.hashKv(revision, context);
   }
 
-  hash(asker?: Asker): Promise<number> {
-    return this.#parts.hashing.hash(asker);
+  hash(context?: RequestContext): Promise<number> {
+    return this.#components.hashing.hash(context);
   }
 
   /** Takes a snapshot of the whole state for a client. The caller must release it. */
   takeSnapshot(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
-    return this.#parts.snapshots.takeForClient(reader, isWanted);
+    return this.#components.snapshots.takeForClient(reader, isWanted);
   }
 
   get hasDefragmentationFailed(): boolean {
-    return this.#parts.defragmenter.hasFailedRecently;
+    return this.#components.defragmenter.hasFailedRecently;
   }
 
   defragment(): Promise<void> {
-    return this.#parts.defragmenter.run();
+    return this.#components.defragmenter.run();
   }
 
   /**
@@ -225,26 +225,26 @@ export class Node {
    * timeout-leader-transfer, and leader-changed if a different member was elected.
    */
   transferLeader(target: NodeId): Promise<void> {
-    return this.#parts.transferLeader(target);
+    return this.#components.transferLeader(target);
   }
 
   /** Resolves once this member's name and client URLs have been published through Raft. */
   get published(): Promise<void> {
-    return this.#parts.published;
+    return this.#components.published;
   }
 
   /** The initial corruption check, run before serving. Rejects if a peer has different data at the same revision. */
   checkCorruption(): Promise<void> {
-    return this.#parts.checkCorruption();
+    return this.#components.checkCorruption();
   }
 
   /** Called before a shutdown: if this member leads and another voter is connected, transfers leadership to it. */
   async transferLeadershipAway(): Promise<void> {
-    await this.#parts.transferAway();
+    await this.#components.transferAway();
   }
 
   /** Stops the member. Resolves once everything is flushed and closed. */
   stop(): Promise<void> {
-    return this.#parts.stop();
+    return this.#components.stop();
   }
 }

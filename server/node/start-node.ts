@@ -1,42 +1,45 @@
 import { ALL_BUCKETS } from "../backend/buckets.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import type { Node } from "./node.ts";
-import { DEFAULT_QUOTA_BYTES, type NodeConfig, type NodeWorld } from "./node-options.ts";
+import { DEFAULT_QUOTA_BYTES, type NodeConfig, type NodeDependencies } from "./node-options.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { NodeRuntime } from "./node-runtime.ts";
-import { NodeTallies } from "../replica/node-tallies.ts";
+import { NodeStats } from "../replica/node-tallies.ts";
 import { recover } from "../volume/recover.ts";
 import type { Recovered } from "../volume/recovered.ts";
 
 /** Starts a member: recovers it and joins its peers. It takes part from then on, but may not know a leader yet. */
-export async function startNode(config: NodeConfig, world: NodeWorld): Promise<Node> {
-  const { clock } = world;
-  const tallies = world.tallies ?? new NodeTallies({ nowMs: () => clock.monotonicMs() });
+export async function startNode(config: NodeConfig, dependencies: NodeDependencies): Promise<Node> {
+  const { clock } = dependencies;
+  const stats = dependencies.stats ?? new NodeStats({ nowMs: () => clock.monotonicMs() });
   const { cluster, clusterState, forcesNewCluster } = config;
-  const machine = { ...machineOptions(config), tallies: tallies.mvcc };
+  const machine = { ...machineOptions(config), stats: stats.mvcc };
   const recovered = await recover({
-    ...world,
-    calls: world.callsFrom(undefined),
+    ...dependencies,
+    calls: dependencies.createPeerCalls(undefined),
     machine,
     cluster,
     clusterState,
     forcesNewCluster,
   });
   try {
-    await defragmentAtStart(recovered, config, world);
-    await world.beforeTakingPart?.({ selfId: recovered.selfId, clusterId: recovered.clusterId });
+    await defragmentAtStart(recovered, config, dependencies);
+    await dependencies.beforeParticipating?.({ selfId: recovered.selfId, clusterId: recovered.clusterId });
   } catch (error) {
-    await abandon(recovered);
+    await closeRecovered(recovered);
     throw error;
   }
-  return new NodeRuntime(config, { ...world, tallies }, recovered, { ...machine, memberId: recovered.selfId }).node();
+  return new NodeRuntime(config, { ...dependencies, stats }, recovered, {
+    ...machine,
+    memberId: recovered.selfId,
+  }).node();
 }
 
 /** Before anybody is served, so nobody waits for it (--bootstrap-defrag-threshold-megabytes). */
 async function defragmentAtStart(
   { replica: { machine, store } }: Recovered,
   { bootstrapDefragBytes: threshold }: Pick<NodeConfig, "bootstrapDefragBytes">,
-  { logger }: Pick<NodeWorld, "logger">,
+  { logger }: Pick<NodeDependencies, "logger">,
 ): Promise<void> {
   if (threshold === undefined) return;
   const { dbSize, dbSizeInUse } = machine.sizes;
@@ -60,7 +63,7 @@ async function defragmentAtStart(
   logger.info("finished defragmenting directory", { ...fields, "current-db-size-bytes": machine.sizes.dbSize });
 }
 
-async function abandon({ wal, replica, lock }: Recovered): Promise<void> {
+async function closeRecovered({ wal, replica, lock }: Recovered): Promise<void> {
   await wal.close();
   await replica.store.close();
   await lock.release();

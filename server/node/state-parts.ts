@@ -7,8 +7,8 @@ import { Hashing } from "../replica/integrity/hashing.ts";
 import { IndexSaver } from "../replica/store/index-saver.ts";
 import { LocalSnapshotter } from "../replica/snapshots/local-snapshotter.ts";
 import type { Log } from "../ports/log.ts";
-import type { NodeConfig, NodeWorld } from "./node-options.ts";
-import { NodeTallies } from "../replica/node-tallies.ts";
+import type { NodeConfig, NodeDependencies } from "./node-options.ts";
+import { NodeStats } from "../replica/node-tallies.ts";
 import { Pins } from "../replica/store/pins.ts";
 import type { Recovered } from "../volume/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
@@ -22,7 +22,7 @@ import { Watchers } from "../replica/store/watchers.ts";
 import type { BacklogSpace } from "../consensus/log-backlog.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients or peers. */
-export interface StateParts {
+export interface StateComponents {
   readonly applied: AppliedIndex;
   readonly workQueue: WorkQueue;
   readonly flusher: StoreFlusher;
@@ -36,28 +36,28 @@ export interface StateParts {
   readonly installer: SnapshotInstaller;
   readonly defragmenter: Defragmenter;
   readonly backlogSpace: BacklogSpace;
-  readonly tallies: NodeTallies;
+  readonly stats: NodeStats;
   /** The number of reads in progress that keep a compaction from deleting rows. */
   readonly openReads: () => number;
 }
 
 /** Creates the store's components of a member from its recovered state. */
-export function makeStateParts(
+export function makeStateComponents(
   config: NodeConfig,
-  world: NodeWorld,
+  dependencies: NodeDependencies,
   recovered: Recovered,
   machine: StateMachineOptions,
   log: () => Log,
-): StateParts {
-  const { clock, logger, disk, folder, onFatal: onFailure } = world;
+): StateComponents {
+  const { clock, logger, disk, folder, onFatal: onFailure } = dependencies;
   const { replica } = recovered;
   const applied = new AppliedIndex(recovered.log.appliedIndex);
   const pins = new Pins();
   const views = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
-  const { tallies = new NodeTallies() } = world;
-  const flusher = new StoreFlusher(replica, clock, onFailure, tallies, config.flushLimits);
-  const reads = { replica, flusher, pins, views, workQueue, tallies };
+  const { stats = new NodeStats() } = dependencies;
+  const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits);
+  const reads = { replica, flusher, pins, views, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
   return {
@@ -67,7 +67,7 @@ export function makeStateParts(
     reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock)),
     watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
     hashing,
-    tallies,
+    stats,
     openReads: () => pins.count + views.count,
     compactor: new Compactor({
       ...reads,
@@ -93,22 +93,22 @@ export function makeStateParts(
       clock,
       logger,
       onFailure,
-      leastRecords: config.savedIndexRecords,
+      minRecords: config.savedIndexRecords,
     }),
-    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, logger, tallies }),
+    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, logger, stats }),
     installer: new SnapshotInstaller({
       disk,
       folder,
-      openStore: world.openStore,
-      mark: recovered.mark,
+      openStore: dependencies.openStore,
+      mark: recovered.logIdentity,
       machine,
       workQueue,
       logger,
       readers: [pins, views],
       onFailure,
-      tallies,
+      stats,
     }),
-    backlogSpace: { disk, folder: folder.snapshots, hasRoomFor: (bytes) => replica.store.hasRoomFor(bytes) },
-    defragmenter: new Defragmenter({ replica, flusher, clock, logger, tallies }),
+    backlogSpace: { disk, folder: folder.snapshots, hasFreeSpace: (bytes) => replica.store.hasFreeSpace(bytes) },
+    defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats }),
   };
 }

@@ -1,35 +1,35 @@
 import type { NodeId } from "../base/ids.ts";
 import type { LogClient } from "../ports/log.ts";
 import { LostDiskError } from "../replica/integrity/lost-disk-error.ts";
-import type { RemovalMark } from "../volume/removal-mark.ts";
+import type { RemovalMarker } from "../volume/removal-mark.ts";
 
-export interface ToldRemovalOptions {
-  readonly mark: RemovalMark;
+export interface RemovalHandlerOptions {
+  readonly marker: RemovalMarker;
   readonly isStopping: () => boolean;
   readonly onRemoved: (advice: string) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
 /** What follows when others say that the cluster goes on without this member. Only they know it: the next start has to, before this one ends. */
-export function toldRemoval(
-  options: ToldRemovalOptions,
-): Pick<LogClient, "onRemoved" | "onRemovalDisputed" | "onOutlived"> {
-  const { mark, isStopping, onRemoved, onFatal } = options;
-  const leaveMark = (claimants: readonly NodeId[], end: (advice: string) => void): void => {
+export function removalHandler(
+  options: RemovalHandlerOptions,
+): Pick<LogClient, "onRemoved" | "onRemovalDisputed" | "onSuperseded"> {
+  const { marker, isStopping, onRemoved, onFatal } = options;
+  const writeMarker = (reporters: readonly NodeId[], exit: (advice: string) => void): void => {
     if (isStopping()) return;
-    mark.leave(claimants).then(() => {
-      end(mark.advice);
+    marker.recordRemoval(reporters).then(() => {
+      exit(marker.advice);
     }, onFatal);
   };
   return {
-    onRemoved: (claimants) => {
-      leaveMark(claimants, onRemoved);
+    onRemoved: (reporters) => {
+      writeMarker(reporters, onRemoved);
     },
     onRemovalDisputed: (dispute) => {
-      mark.dispute(dispute);
+      marker.recordDispute(dispute);
     },
-    onOutlived: (by) => {
-      leaveMark(by, (advice) => {
+    onSuperseded: (peers) => {
+      writeMarker(peers, (advice) => {
         onFatal(new LostDiskError(advice));
       });
     },

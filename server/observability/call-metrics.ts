@@ -1,5 +1,5 @@
 import { Distribution } from "../base/distribution.ts";
-import type { LabelledValue, Metrics } from "../ports/metrics.ts";
+import type { LabeledValue, Metrics } from "../ports/metrics.ts";
 import { ClientVersions } from "./client-versions.ts";
 
 /** What is counted of a method. */
@@ -33,7 +33,7 @@ const CODES = [
 const [OK, CANCELED] = [0, 1];
 const TYPES = { unary: "unary", server_streaming: "server_stream", bidi_streaming: "bidi_stream" } as const;
 /** Prometheus' own default, which go-grpc-prometheus uses. */
-const SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+const LATENCY_BUCKETS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /** Streams whose failures etcd counts, by method. */
 const STREAM_APIS: Readonly<Record<string, string>> = { Watch: "watch", LeaseKeepAlive: "lease-keepalive" };
 
@@ -94,7 +94,7 @@ class MethodCounts {
   receivedBytes = 0;
   sent = 0;
   sentBytes = 0;
-  readonly seconds = new Distribution(SECONDS);
+  readonly seconds = new Distribution(LATENCY_BUCKETS_SECONDS);
 
   constructor({ service, name, kind }: CountedMethod) {
     // In the order of their names, here and below: that is how Go writes them, and how scripts look for them.
@@ -114,25 +114,25 @@ function register(
   versions: ClientVersions,
   isExtensive: boolean,
 ): void {
-  const ofEach = (read: (count: MethodCounts) => number) => () =>
+  const perMethod = (read: (count: MethodCounts) => number) => () =>
     all.map((count) => ({ labels: count.labels, value: read(count) }));
   const sum = (read: (count: MethodCounts) => number) => () => all.reduce((total, count) => total + read(count), 0);
-  const counters: readonly (readonly [string, string, () => number | readonly LabelledValue[]])[] = [
-    ["grpc_server_started_total", "Total number of RPCs started on the server.", ofEach(({ started }) => started)],
+  const counters: readonly (readonly [string, string, () => number | readonly LabeledValue[]])[] = [
+    ["grpc_server_started_total", "Total number of RPCs started on the server.", perMethod(({ started }) => started)],
     [
       "grpc_server_handled_total",
       "Total number of RPCs completed on the server, regardless of success or failure.",
-      () => all.flatMap(handledOf),
+      () => all.flatMap(handledSamples),
     ],
     [
       "grpc_server_msg_received_total",
       "Total number of RPC stream messages received on the server.",
-      ofEach(({ received }) => received),
+      perMethod(({ received }) => received),
     ],
     [
       "grpc_server_msg_sent_total",
       "Total number of gRPC stream messages sent by the server.",
-      ofEach(({ sent }) => sent),
+      perMethod(({ sent }) => sent),
     ],
     [
       "etcd_network_client_grpc_received_bytes_total",
@@ -147,7 +147,7 @@ function register(
     [
       "etcd_network_server_stream_failures_total",
       "The total number of stream failures from the local server.",
-      () => all.flatMap(streamFailuresOf),
+      () => all.flatMap(streamFailureSamples),
     ],
     [
       "etcd_server_client_requests_total",
@@ -155,21 +155,21 @@ function register(
       () => versions.values,
     ],
   ];
-  for (const [name, help, read] of counters) metrics.counterOf(name, help, read);
+  for (const [name, help, read] of counters) metrics.counterFunc(name, help, read);
   if (!isExtensive) return;
-  metrics.histogramOf(
+  metrics.histogramFunc(
     "grpc_server_handling_seconds",
     "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.",
     () => all.map(({ labels, seconds }) => ({ labels, distribution: seconds })),
   );
 }
 
-function handledOf({ labels, handled }: MethodCounts): readonly LabelledValue[] {
-  return CODES.map((code, at) => ({ labels: { grpc_code: code, ...labels }, value: handled[at] ?? 0 }));
+function handledSamples({ labels, handled }: MethodCounts): readonly LabeledValue[] {
+  return CODES.map((code, index) => ({ labels: { grpc_code: code, ...labels }, value: handled[index] ?? 0 }));
 }
 
 /** Here a stream is one thing, so a failure in either direction is told as one of receiving. */
-function streamFailuresOf({ streamApi, failures }: MethodCounts): readonly LabelledValue[] {
+function streamFailureSamples({ streamApi, failures }: MethodCounts): readonly LabeledValue[] {
   if (streamApi === undefined || failures === 0) return [];
   return [{ labels: { API: streamApi, Type: "receive" }, value: failures }];
 }

@@ -1,4 +1,4 @@
-import type { LabelledValue } from "../ports/metrics.ts";
+import type { LabeledValue } from "../ports/metrics.ts";
 
 /** Versions that are told apart: a client may claim any, and each would be a series for ever. */
 const MAX_VERSIONS = 64;
@@ -12,13 +12,13 @@ export class ClientVersions {
 
   onCall(kind: "unary" | "stream", version: string = UNKNOWN): void {
     const calls = this.#calls[kind];
-    const known = calls.get(version);
-    if (known !== undefined) calls.set(version, known + 1);
+    const count = calls.get(version);
+    if (count !== undefined) calls.set(version, count + 1);
     else if (calls.size < MAX_VERSIONS && version.length <= MAX_LENGTH) calls.set(version, 1);
     else calls.set(OTHER, (calls.get(OTHER) ?? 0) + 1);
   }
 
-  get values(): readonly LabelledValue[] {
+  get values(): readonly LabeledValue[] {
     return (["unary", "stream"] as const).flatMap((type) =>
       Array.from(this.#calls[type], ([version, value]) => ({ labels: { client_api_version: version, type }, value })),
     );

@@ -13,17 +13,17 @@ export function consoleLines(destination: DestinationStream): DestinationStream 
   return {
     write(json) {
       const { level, ts, caller, msg, ...fields } = JSON.parse(json) as LogLine;
-      const rest = Object.keys(fields).length === 0 ? [] : [spaced(fields)];
+      const rest = Object.keys(fields).length === 0 ? [] : [formatSpacedJson(fields)];
       destination.write(`${[ts, level, caller, msg, ...rest].join("\t")}\n`);
     },
   };
 }
 
 /** JSON with a blank after every colon and comma, on one line. */
-function spaced(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(spaced).join(", ")}]`;
+function formatSpacedJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatSpacedJson).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   return `{${Object.entries(value)
-    .map(([key, inner]) => `${JSON.stringify(key)}: ${spaced(inner)}`)
+    .map(([key, inner]) => `${JSON.stringify(key)}: ${formatSpacedJson(inner)}`)
     .join(", ")}}`;
 }

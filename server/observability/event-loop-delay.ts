@@ -2,9 +2,9 @@ import { monitorEventLoopDelay, type Histogram } from "node:perf_hooks";
 import type { Metrics } from "../ports/metrics.ts";
 
 /** The quantile is that of moments so far apart, not of turns: a busy loop's many short ones would hide a long one. */
-const MOMENT_MS = 5;
-const LATE_SHARE = 0.001;
-const NANOSECONDS = 1e9;
+const SAMPLE_INTERVAL_MS = 5;
+const TAIL_FRACTION = 0.001;
+const NANOSECONDS_PER_SECOND = 1e9;
 
 /** The metrics `nodejs_eventloop_lag_*_seconds`, which Node dashboards expect under prom-client's names. */
 const LAG: Readonly<Record<string, { readonly help: string; readonly read: (delays: Histogram) => number }>> = {
@@ -21,31 +21,31 @@ const LAG: Readonly<Record<string, { readonly help: string; readonly read: (dela
  * How late the event loop was since the last scrape: what holds it delays heartbeats and answers. Node
  * measures each turn as it ends; a timer that looks would be most of what an idle member does.
  */
-export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeOf">): void {
-  const turns = monitorEventLoopDelay({ samplePerIteration: true });
-  turns.enable();
+export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeFunc">): void {
+  const iterations = monitorEventLoopDelay({ samplePerIteration: true });
+  iterations.enable();
   const lag = new Map<string, number>();
-  let sinceMs = performance.now();
-  metrics.gaugeOf(
+  let lastScrapeMs = performance.now();
+  metrics.gaugeFunc(
     "kvorum_event_loop_delay_seconds",
     "Event-loop delay since the last scrape, by quantile. Quantile 1 is the maximum.",
     () => {
-      const lateTurns = ((performance.now() - sinceMs) / MOMENT_MS) * LATE_SHARE;
-      const latePercent = Math.min(99, (lateTurns / Math.max(1, turns.count)) * 100);
+      const tailIterations = ((performance.now() - lastScrapeMs) / SAMPLE_INTERVAL_MS) * TAIL_FRACTION;
+      const tailPercent = Math.min(99, (tailIterations / Math.max(1, iterations.count)) * 100);
       const values = [
-        { labels: { quantile: "0.999" }, value: turns.percentile(100 - latePercent) / NANOSECONDS },
-        { labels: { quantile: "1" }, value: turns.max / NANOSECONDS },
+        { labels: { quantile: "0.999" }, value: iterations.percentile(100 - tailPercent) / NANOSECONDS_PER_SECOND },
+        { labels: { quantile: "1" }, value: iterations.max / NANOSECONDS_PER_SECOND },
       ];
-      for (const [part, { read }] of Object.entries(LAG))
-        lag.set(part, turns.count > 0 ? read(turns) / NANOSECONDS : 0);
-      turns.reset();
-      sinceMs = performance.now();
+      for (const [statistic, { read }] of Object.entries(LAG))
+        lag.set(statistic, iterations.count > 0 ? read(iterations) / NANOSECONDS_PER_SECOND : 0);
+      iterations.reset();
+      lastScrapeMs = performance.now();
       return values;
     },
   );
   // A scrape reads metrics in the order of their registration, so these cover the same interval as the one above.
-  for (const [part, { help }] of Object.entries(LAG)) {
+  for (const [statistic, { help }] of Object.entries(LAG)) {
     const text = `The ${help} of the event-loop delay since the last scrape, sampled once per iteration.`;
-    metrics.gaugeOf(`nodejs_eventloop_lag_${part}_seconds`, text, () => lag.get(part) ?? 0);
+    metrics.gaugeFunc(`nodejs_eventloop_lag_${statistic}_seconds`, text, () => lag.get(statistic) ?? 0);
   }
 }

@@ -1,48 +1,48 @@
 import { availableParallelism } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Registry } from "prom-client";
-import { collectGarbagePauses } from "./garbage-pauses.ts";
-import { registerReading } from "./reading.ts";
+import { collectGcPauses } from "./garbage-pauses.ts";
+import { registerCallbackMetric } from "./reading.ts";
 
 /** What is asked of Node at each scrape. */
-interface Look {
+interface RuntimeStats {
   readonly heap: ReturnType<typeof getHeapStatistics>;
   readonly memory: NodeJS.MemoryUsage;
   readonly handles: number;
 }
 
-type Row = readonly [name: string, help: string, read: (look: Look) => number];
+type MetricDefinition = readonly [name: string, help: string, read: (stats: RuntimeStats) => number];
 
-const none = (): number => 0;
-const NOTHING_LIKE_IT = "Always 0, because Node.js has no equivalent.";
+const zero = (): number => 0;
+const NO_EQUIVALENT_HELP = "Always 0, because Node.js has no equivalent.";
 
-const MEMORY: readonly Row[] = [
+const MEMORY: readonly MetricDefinition[] = [
   ["alloc_bytes", "Bytes in use in V8's heap and in buffers.", ({ memory }) => memory.heapUsed + memory.external],
-  ["buck_hash_sys_bytes", NOTHING_LIKE_IT, none],
+  ["buck_hash_sys_bytes", NO_EQUIVALENT_HELP, zero],
   ["gc_sys_bytes", "Bytes that V8 has allocated outside its heap.", ({ heap }) => heap.malloced_memory],
   ["heap_alloc_bytes", "Bytes of V8's heap in use.", ({ memory }) => memory.heapUsed],
   ["heap_idle_bytes", "Bytes of V8's heap not in use.", ({ memory }) => memory.heapTotal - memory.heapUsed],
   ["heap_inuse_bytes", "Bytes of V8's heap in use.", ({ memory }) => memory.heapUsed],
-  ["heap_objects", "Always 0, because V8 does not count its objects.", none],
-  ["heap_released_bytes", NOTHING_LIKE_IT, none],
+  ["heap_objects", "Always 0, because V8 does not count its objects.", zero],
+  ["heap_released_bytes", NO_EQUIVALENT_HELP, zero],
   ["heap_sys_bytes", "Total size of V8's heap in bytes.", ({ memory }) => memory.heapTotal],
-  ["mcache_inuse_bytes", NOTHING_LIKE_IT, none],
-  ["mcache_sys_bytes", NOTHING_LIKE_IT, none],
-  ["mspan_inuse_bytes", NOTHING_LIKE_IT, none],
-  ["mspan_sys_bytes", NOTHING_LIKE_IT, none],
+  ["mcache_inuse_bytes", NO_EQUIVALENT_HELP, zero],
+  ["mcache_sys_bytes", NO_EQUIVALENT_HELP, zero],
+  ["mspan_inuse_bytes", NO_EQUIVALENT_HELP, zero],
+  ["mspan_sys_bytes", NO_EQUIVALENT_HELP, zero],
   ["next_gc_bytes", "Size limit of V8's heap in bytes.", ({ heap }) => heap.heap_size_limit],
   ["other_sys_bytes", "Bytes of buffers outside V8's heap.", ({ memory }) => memory.external],
-  ["stack_inuse_bytes", NOTHING_LIKE_IT, none],
-  ["stack_sys_bytes", NOTHING_LIKE_IT, none],
+  ["stack_inuse_bytes", NO_EQUIVALENT_HELP, zero],
+  ["stack_sys_bytes", NO_EQUIVALENT_HELP, zero],
   ["sys_bytes", "Resident memory of this process in bytes.", ({ memory }) => memory.rss],
 ];
-const TOTALS: readonly Row[] = [
-  ["alloc_bytes_total", "Always 0, because V8 does not count allocations.", none],
-  ["frees_total", "Always 0, because V8 does not count frees.", none],
-  ["mallocs_total", "Always 0, because V8 does not count allocations.", none],
+const TOTALS: readonly MetricDefinition[] = [
+  ["alloc_bytes_total", "Always 0, because V8 does not count allocations.", zero],
+  ["frees_total", "Always 0, because V8 does not count frees.", zero],
+  ["mallocs_total", "Always 0, because V8 does not count allocations.", zero],
 ];
-const RUNTIME: readonly Row[] = [
-  ["gc_gogc_percent", NOTHING_LIKE_IT, none],
+const RUNTIME: readonly MetricDefinition[] = [
+  ["gc_gogc_percent", NO_EQUIVALENT_HELP, zero],
   ["gc_gomemlimit_bytes", "Size limit of V8's heap in bytes.", ({ heap }) => heap.heap_size_limit],
   [
     "goroutines",
@@ -58,14 +58,14 @@ const RUNTIME: readonly Row[] = [
  * alerts made for etcd ask for them; what there is no counterpart of is 0 and says so.
  */
 export function collectGoMetrics(registry: Registry): void {
-  const { lastUnixSeconds } = collectGarbagePauses(registry);
+  const { lastUnixSeconds } = collectGcPauses(registry);
   const gauges = [...MEMORY.map(prefixed("go_memstats_")), ...RUNTIME.map(prefixed("go_"))];
-  for (const [name, help, read] of gauges) register(registry, name, help, "gauge", () => read(look()));
+  for (const [name, help, read] of gauges) register(registry, name, help, "gauge", () => read(readRuntimeStats()));
   for (const [name, help, read] of TOTALS.map(prefixed("go_memstats_")))
-    register(registry, name, help, "counter", () => read(look()));
+    register(registry, name, help, "counter", () => read(readRuntimeStats()));
   const lastHelp = "Unix time of the last garbage collection.";
   register(registry, "go_memstats_last_gc_time_seconds", lastHelp, "gauge", lastUnixSeconds);
-  registerReading(registry, {
+  registerCallbackMetric(registry, {
     name: "go_info",
     help: "The server's runtime, which is Node.js instead of Go.",
     type: "gauge",
@@ -74,22 +74,22 @@ export function collectGoMetrics(registry: Registry): void {
 }
 
 function register(registry: Registry, name: string, help: string, type: "gauge" | "counter", read: () => number): void {
-  registerReading(registry, { name, help, type, read: () => [{ labels: {}, value: read() }] });
+  registerCallbackMetric(registry, { name, help, type, read: () => [{ labels: {}, value: read() }] });
 }
 
-function prefixed(prefix: string): (row: Row) => Row {
+function prefixed(prefix: string): (definition: MetricDefinition) => MetricDefinition {
   return ([name, help, read]) => [`${prefix}${name}`, help, read];
 }
 
-let shared: Look | undefined;
+let cachedStats: RuntimeStats | undefined;
 
 /** One look for all that is asked in the same turn: a scrape asks for each by itself. */
-function look(): Look {
-  if (shared) return shared;
+function readRuntimeStats(): RuntimeStats {
+  if (cachedStats) return cachedStats;
   queueMicrotask(() => {
-    shared = undefined;
+    cachedStats = undefined;
   });
-  return (shared = {
+  return (cachedStats = {
     heap: getHeapStatistics(),
     memory: process.memoryUsage(),
     handles: process.getActiveResourcesInfo().length,

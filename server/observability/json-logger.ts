@@ -23,22 +23,22 @@ export function jsonLogger(destination: DestinationStream, level: string, caller
     destination,
   );
   return {
-    debug: log((fields, message) => logger.debug(fields, message)),
-    info: log((fields, message) => logger.info(fields, message)),
-    warn: log((fields, message) => logger.warn(fields, message)),
-    error: log((fields, message) => logger.error(fields, message), MAX_ERROR_FIELD_LENGTH),
+    debug: createLogMethod((fields, message) => logger.debug(fields, message)),
+    info: createLogMethod((fields, message) => logger.info(fields, message)),
+    warn: createLogMethod((fields, message) => logger.warn(fields, message)),
+    error: createLogMethod((fields, message) => logger.error(fields, message), MAX_ERROR_FIELD_LENGTH),
   };
 }
 
 /** Our order of arguments over pino's. */
-function log(write: (fields: LogFields, message: string) => void, maxLength = MAX_FIELD_LENGTH) {
+function createLogMethod(write: (fields: LogFields, message: string) => void, maxLength = MAX_FIELD_LENGTH) {
   const sampler = new LogSampler();
   return (message: string, fields: LogFields = {}): void => {
-    if (sampler.admits(message, performance.now())) write(shortened(fields, maxLength), message);
+    if (sampler.admits(message, performance.now())) write(truncateFields(fields, maxLength), message);
   };
 }
 
-function shortened(fields: LogFields, maxLength: number): LogFields {
+function truncateFields(fields: LogFields, maxLength: number): LogFields {
   return Object.fromEntries(
     Object.entries(fields).map(([name, value]) => [
       name,

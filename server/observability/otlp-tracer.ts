@@ -45,8 +45,8 @@ export function otlpTracer(
   });
   const tracer = provider.getTracer("kvorum");
   const propagator = new W3CTraceContextPropagator();
-  const spanOf = (span: OtelSpan): Span => ({
-    begin: (name, attributes) => spanOf(tracer.startSpan(name, { attributes }, trace.setSpan(ROOT_CONTEXT, span))),
+  const wrapSpan = (span: OtelSpan): Span => ({
+    begin: (name, attributes) => wrapSpan(tracer.startSpan(name, { attributes }, trace.setSpan(ROOT_CONTEXT, span))),
     end(attributes = {}, failure) {
       if (failure !== undefined) span.setStatus({ code: SpanStatusCode.ERROR, message: failure });
       span.setAttributes(attributes).end();
@@ -55,16 +55,16 @@ export function otlpTracer(
   return {
     beginCall(name, metadata) {
       const parent = propagator.extract(ROOT_CONTEXT, undefined, {
-        get: (_, key) => ifShort(metadata(key)),
+        get: (_, key) => dropIfTooLong(metadata(key)),
         keys: () => [],
       });
       const span = tracer.startSpan(name, { kind: SpanKind.SERVER }, parent);
-      return span.isRecording() ? spanOf(span) : undefined;
+      return span.isRecording() ? wrapSpan(span) : undefined;
     },
     close: () => provider.shutdown().catch(onError),
   };
 }
 
-function ifShort(header: string | undefined): string | undefined {
+function dropIfTooLong(header: string | undefined): string | undefined {
   return header !== undefined && header.length <= MAX_HEADER_LENGTH ? header : undefined;
 }

@@ -4,7 +4,7 @@ import type { Metrics } from "../ports/metrics.ts";
 import { collectFileDescriptors } from "./file-descriptors.ts";
 import { collectGoMetrics } from "./go-metrics.ts";
 import { collectProcessMetrics } from "./process-metrics.ts";
-import { bucketsOf, registerReading, samplesOf } from "./reading.ts";
+import { histogramSamples, registerCallbackMetric, toSamples } from "./reading.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
 import { sharedWork } from "./shared-work.ts";
 
@@ -22,15 +22,15 @@ export function prometheusMetrics(): ScrapableMetrics {
   collectFileDescriptors(registry);
   collectGoMetrics(registry);
   const scrapes = new ScrapeCounts(registry);
-  const makeText = sharedWork(async () => ({ contentType: registry.contentType, text: await textInSlices(registry) }));
+  const render = sharedWork(async () => ({ contentType: registry.contentType, text: await renderInSlices(registry) }));
   return {
-    ...metricsOf(registry),
-    text: () => scrapes.during(makeText),
+    ...createMetricsPort(registry),
+    text: () => scrapes.track(render),
   };
 }
 
 /** As `registry.metrics()`, with pauses: the first scrape runs cold code for 40 ms. */
-async function textInSlices(registry: Registry): Promise<string> {
+async function renderInSlices(registry: Registry): Promise<string> {
   const texts: string[] = [];
   let sliceStartMs = performance.now();
   for (const { name } of registry.getMetricsAsArray()) {
@@ -42,29 +42,29 @@ async function textInSlices(registry: Registry): Promise<string> {
   return `${texts.join("\n\n")}\n`;
 }
 
-function metricsOf(registry: Registry): Metrics {
+function createMetricsPort(registry: Registry): Metrics {
   const registers = [registry];
   return {
     counter(name, help, labelNames = []) {
       const counter = new Counter({ name, help, labelNames, registers });
       return { add: (amount, labels = {}) => counter.inc(labels, amount) };
     },
-    counterOf(name, help, read) {
-      registerReading(registry, { name, help, type: "counter", read: () => samplesOf(read()) });
+    counterFunc(name, help, read) {
+      registerCallbackMetric(registry, { name, help, type: "counter", read: () => toSamples(read()) });
     },
     gauge(name, help, labelNames = []) {
       const gauge = new Gauge({ name, help, labelNames, registers });
       return { set: (value, labels = {}) => gauge.set(labels, value) };
     },
-    gaugeOf(name, help, read) {
-      registerReading(registry, { name, help, type: "gauge", read: () => samplesOf(read()) });
+    gaugeFunc(name, help, read) {
+      registerCallbackMetric(registry, { name, help, type: "gauge", read: () => toSamples(read()) });
     },
     histogram(name, help, buckets, labelNames = []) {
       const histogram = new Histogram({ name, help, labelNames, buckets: [...buckets], registers });
       return { observe: (value, labels = {}) => histogram.observe(labels, value) };
     },
-    histogramOf(name, help, read) {
-      registerReading(registry, { name, help, type: "histogram", read: () => bucketsOf(name, read()) });
+    histogramFunc(name, help, read) {
+      registerCallbackMetric(registry, { name, help, type: "histogram", read: () => histogramSamples(name, read()) });
     },
   };
 }

@@ -1,5 +1,5 @@
 import type { Registry } from "prom-client";
-import { registerReading } from "./reading.ts";
+import { registerCallbackMetric } from "./reading.ts";
 
 /** Counts scrapes as Go's handler of metrics does. */
 export class ScrapeCounts {
@@ -8,13 +8,13 @@ export class ScrapeCounts {
   #failed = 0;
 
   constructor(registry: Registry) {
-    registerReading(registry, {
+    registerCallbackMetric(registry, {
       name: "promhttp_metric_handler_requests_in_flight",
       help: "Current number of scrapes being served.",
       type: "gauge",
       read: () => [{ labels: {}, value: this.#inFlight }],
     });
-    registerReading(registry, {
+    registerCallbackMetric(registry, {
       name: "promhttp_metric_handler_requests_total",
       help: "Total number of scrapes by HTTP status code. Unlike Go's handler, Kvorum never responds with 503.",
       type: "counter",
@@ -26,7 +26,7 @@ export class ScrapeCounts {
     });
   }
 
-  async during<T>(scrape: () => Promise<T>): Promise<T> {
+  async track<T>(scrape: () => Promise<T>): Promise<T> {
     this.#inFlight++;
     try {
       const result = await scrape();

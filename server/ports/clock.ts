@@ -14,8 +14,8 @@ export interface Clock {
   after(delayMs: number, run: () => void): Timer;
   every(periodMs: number, run: () => void): Timer;
   /** Runs once everything that arrived in this turn of the event loop has been handled. */
-  nextTurn(run: () => void): void;
+  nextIteration(run: () => void): void;
 }
 
 /** The part of a clock that schedulers use. */
-export type LoopClock = Pick<Clock, "monotonicMs" | "nextTurn">;
+export type LoopClock = Pick<Clock, "monotonicMs" | "nextIteration">;

@@ -14,7 +14,7 @@ export class DiskError extends ExplainedError {
   readonly code: string | undefined;
 
   constructor(operation: string, path: string, cause: unknown) {
-    const code = codeOf(cause);
+    const code = errorCode(cause);
     const advice = code === undefined ? undefined : ADVICE.get(code);
     super(`${operation} ${path}: ${messageOf(cause)}${advice === undefined ? "" : `; ${advice}`}`, { cause });
     this.operation = operation;
@@ -24,17 +24,17 @@ export class DiskError extends ExplainedError {
 
   /** There is no room: the one failure that may pass. */
   get isFull(): boolean {
-    return this.code !== undefined && FULL.has(this.code);
+    return this.code !== undefined && DISK_FULL_CODES.has(this.code);
   }
 }
 
 /** No block is left, or none for this user. */
-const FULL: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT"]);
-const MAKE_ROOM =
+const DISK_FULL_CODES: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT"]);
+const DISK_FULL_ADVICE =
   "the disk is full: free up disk space and restart this member, which keeps every write that it " +
   'acknowledged. If "df" shows free space, check "df -i" for exhausted inodes and remove files';
 const ADVICE: ReadonlyMap<string, string> = new Map([
-  ...[...FULL].map((code) => [code, MAKE_ROOM] as const),
+  ...[...DISK_FULL_CODES].map((code) => [code, DISK_FULL_ADVICE] as const),
   [
     "EMFILE",
     'this process has reached its open file limit: raise the limit ("ulimit -n", or LimitNOFILE= in systemd) and restart it',
@@ -42,16 +42,16 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** What those need who have no other member. */
-export const ONLY_MEMBER_ADVICE =
+export const SINGLE_MEMBER_ADVICE =
   "For a single-member cluster, restore from a snapshot or from the member's store (\"etcdutl snapshot " +
   'restore DATA-DIR --data-dir NEW")';
 
 /** What to do with a log or a store that is not whole. */
 export const DAMAGE_ADVICE =
   "restore an intact copy of the data directory, or remove the member and add it again with empty directories. " +
-  ONLY_MEMBER_ADVICE;
+  SINGLE_MEMBER_ADVICE;
 
-function codeOf(cause: unknown): string | undefined {
+function errorCode(cause: unknown): string | undefined {
   if (!(cause instanceof Error) || !("code" in cause)) return undefined;
   return typeof cause.code === "string" ? cause.code : undefined;
 }

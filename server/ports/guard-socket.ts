@@ -12,8 +12,8 @@ export interface ClientSocket {
  * Makes a connection the work of its client: what is set up for it here, and every event of its socket. Sessions, parsers and
  * requests inherit that, whoever handles them.
  */
-export function guardSocket(guard: ClientGuard, socket: ClientSocket, begin: () => void | Promise<void>): void {
-  const work = { name: `connection from ${remoteOf(socket)}`, fail: () => void socket.destroy() };
+export function guardSocket(guard: ClientGuard, socket: ClientSocket, setUp: () => void | Promise<void>): void {
+  const work = { name: `connection from ${formatRemoteAddress(socket)}`, fail: () => void socket.destroy() };
   const emit = socket.emit.bind(socket);
   // Node calls back from the socket's handle as nobody in particular.
   socket.emit = (event, ...values) => {
@@ -23,10 +23,10 @@ export function guardSocket(guard: ClientGuard, socket: ClientSocket, begin: () 
     });
     return hasListeners;
   };
-  guard.run(work, begin);
+  guard.run(work, setUp);
 }
 
 /** `address:port` of the other side. */
-export function remoteOf({ remoteAddress, remotePort }: ClientSocket): string {
+export function formatRemoteAddress({ remoteAddress, remotePort }: ClientSocket): string {
   return `${remoteAddress ?? "unknown"}:${String(remotePort ?? 0)}`;
 }

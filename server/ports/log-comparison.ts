@@ -5,7 +5,7 @@ export interface LogEnd {
   readonly index: Index;
   readonly term: Term;
   /** A checksum of its request; 0: it holds none, or is compacted. */
-  readonly print: number;
+  readonly fingerprint: number;
   /** The last entry that is applied, and so committed. */
   readonly appliedIndex: Index;
   readonly appliedTerm: Term;
@@ -17,11 +17,11 @@ export interface LogEnd {
 export interface LogComparison {
   end(): LogEnd;
   /** How far this member has applied its log, for its peers to remember; 0: they keep what they have. */
-  appliedToRemember(): Index;
+  appliedIndexToReport(): Index;
   /** What a peer, who may be a stranger, remembers of that. */
-  onRemembered(by: NodeId, applied: Index): void;
+  onRecordedIndex(peer: NodeId, applied: Index): void;
   /** Whether this member has another request under the same index and term, or has committed another entry. */
   contradicts(end: LogEnd): boolean;
   /** A process of a member is met for the first time. True if it lacks entries that it has acknowledged to this one. */
-  onMet(peer: NodeId, end: LogEnd): boolean;
+  onFirstContact(peer: NodeId, end: LogEnd): boolean;
 }

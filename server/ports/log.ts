@@ -9,7 +9,7 @@ import type {
   SnapshotMetadata,
 } from "../proto/raft-message.ts";
 import type { PeerAddress, SnapshotBody } from "./network.ts";
-import type { PeerQuestions } from "./peer-handlers.ts";
+import type { PeerRequestHandlers } from "./peer-handlers.ts";
 
 /** Whether Raft took a proposal. A "dropped" proposal is in no member's log and may be offered again. */
 export type ProposalResult = "accepted" | "dropped";
@@ -22,20 +22,20 @@ export interface LogStatus {
 }
 
 /** The progress and connectivity of one member, which may be this one. */
-export interface MemberStanding {
+export interface MemberProgress {
   /** The last entry that the member is known to have. Only the leader tracks it, and on other members it is 0. */
   readonly match: Index;
   /** The monotonic time since which the member has been continuously connected; undefined if it is not connected. */
   readonly activeSinceMs: number | undefined;
   /** Whether any message has arrived from the member since this process last paused. */
-  readonly isHeard: boolean;
+  readonly isSeenSincePause: boolean;
 }
 
 /** The progress and connectivity of all members at one moment. */
-export interface Standings {
+export interface ClusterProgress {
   /** Whether a quorum has confirmed the leader since this process last paused. If not, `members` may be stale. */
   readonly isCurrent: boolean;
-  readonly members: ReadonlyMap<NodeId, MemberStanding>;
+  readonly members: ReadonlyMap<NodeId, MemberProgress>;
 }
 
 /** The position up to which the store is flushed. Only followers still need the entries before it. */
@@ -63,13 +63,13 @@ export interface Log {
   /**
    * Signals that a proposal was abandoned. If the leader is silent, the connection that may still carry it is closed.
    */
-  takeBackProposals(): void;
-  standings(): Promise<Standings>;
+  withdrawProposals(): void;
+  clusterProgress(): Promise<ClusterProgress>;
   addMember(member: PeerAddress): void;
   updateMember(member: PeerAddress): void;
   removeMember(id: NodeId): void;
   /** Compacts the log, given that the store holds everything up to this position. Resolves when compaction is done. */
-  shorten(stored: StoredPosition): Promise<void>;
+  compact(stored: StoredPosition): Promise<void>;
   /**
    * Reads the entries that follow both `after` and the last compaction, in order, up to `maxBytes` but at least one.
    * Returns none at the end of the log.
@@ -127,24 +127,24 @@ export interface LogClient {
   /** Replaces this member's state with the received store, and resolves when that is done. */
   installSnapshot(snapshot: Snapshot): Promise<void>;
   /** The handlers for peer requests that need the replicated state. */
-  readonly questions: PeerQuestions;
+  readonly requestHandlers: PeerRequestHandlers;
   /** Called when these peers' reports show that the cluster has removed this member. */
-  onRemoved(claimants: readonly NodeId[]): void;
+  onRemoved(reporters: readonly NodeId[]): void;
   /** Called when peers report a removal that this member doubts or has refuted. It must be saved for the next start. */
   onRemovalDisputed(dispute: RemovalDispute): void;
   /**
    * Called when a peer's history has diverged from this member's, because their logs began with different data.
    * `isOutvoted` means that the voters not known to have diverged are not a majority.
    */
-  onOtherData(isOutvoted: boolean): void;
+  onOriginMismatch(isOutvoted: boolean): void;
   /** Called when these peers report that they knew this member with another disk and have continued without it. */
-  onOutlived(by: readonly NodeId[]): void;
+  onSuperseded(reporters: readonly NodeId[]): void;
 }
 
 /** What must be persisted about peers that report this member as removed. */
 export interface RemovalDispute {
   /** The peers that reported it before this process had a leader, while there still is none. */
-  readonly doubted: readonly NodeId[];
+  readonly unconfirmed: readonly NodeId[];
   /**
    * The peers whose report was wrong, because the cluster has worked with this member since. They are not counted
    * again.
@@ -155,7 +155,7 @@ export interface RemovalDispute {
 /** A report, made to an earlier process of this member, that the cluster had continued without it. */
 export interface PastRemoval {
   /** The peers that reported it; empty if the marker file is damaged. */
-  readonly claimants: readonly NodeId[];
+  readonly reporters: readonly NodeId[];
   /** What an administrator can do if those peers do not return. */
   readonly advice: string;
 }
@@ -168,7 +168,7 @@ export interface LogStart {
   readonly electionTicks: number;
   readonly preVote: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
-  readonly callersMs: number;
+  readonly peerDialWindowMs: number;
   /** The most entries, and bytes, that are kept in memory for slow followers. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;
@@ -176,18 +176,18 @@ export interface LogStart {
   readonly recovered: RecoveredLog;
   /** The data that the log began with, and a random ID from its first start. Peers compare both. */
   readonly dataOrigin: string | undefined;
-  readonly log: bigint;
+  readonly logId: bigint;
   /** Whether this is the member's first start. */
   readonly isFresh: boolean;
   /** Undefined if no removal was reported, or the report is settled. */
   readonly pastRemoval: PastRemoval | undefined;
   /** The peers that have wrongly reported this member as removed before. */
-  readonly refutedClaimants: readonly NodeId[];
+  readonly refutedReporters: readonly NodeId[];
   /** The members according to the state machine. */
   readonly members: readonly PeerAddress[];
   readonly removedIds: readonly NodeId[];
   /** The initial peers, which are used until the membership is known from the log. */
-  readonly founders: readonly PeerAddress[];
+  readonly initialPeers: readonly PeerAddress[];
 }
 
 /** The log as it was recovered from disk at startup. */

@@ -16,13 +16,13 @@ export interface Histogram {
 }
 
 /** A value of one of a metric's series. */
-export interface LabelledValue {
+export interface LabeledValue {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
 /** One of a histogram's series. */
-export interface LabelledDistribution {
+export interface LabeledDistribution {
   readonly labels: Readonly<Record<string, string>>;
   readonly distribution: Distribution;
 }
@@ -31,11 +31,11 @@ export interface LabelledDistribution {
 export interface Metrics {
   counter(name: string, help: string, labels?: readonly string[]): Counter;
   /** A counter that is asked when it is scraped: for what is counted too often to name its labels each time. */
-  counterOf(name: string, help: string, read: () => number | readonly LabelledValue[]): void;
+  counterFunc(name: string, help: string, read: () => number | readonly LabeledValue[]): void;
   gauge(name: string, help: string, labels?: readonly string[]): Gauge;
   /** A gauge that is asked when it is scraped. */
-  gaugeOf(name: string, help: string, read: () => number | readonly LabelledValue[]): void;
+  gaugeFunc(name: string, help: string, read: () => number | readonly LabeledValue[]): void;
   histogram(name: string, help: string, bucketBounds: readonly number[], labels?: readonly string[]): Histogram;
   /** A histogram whose distributions are kept by who observes, and asked for when it is scraped. */
-  histogramOf(name: string, help: string, read: () => readonly LabelledDistribution[]): void;
+  histogramFunc(name: string, help: string, read: () => readonly LabeledDistribution[]): void;
 }

@@ -33,18 +33,18 @@ export interface Network {
    * Whether a message to the peer leaves this member at once. Proposals are sent only then: they wait where they can be
    * taken back when their time is over.
    */
-  isFlowing(id: NodeId): boolean;
+  canSendNow(id: NodeId): boolean;
   /** A proposal that was sent is wanted no more: cuts the connections in which it may still wait for a peer that is silent. */
-  takeBackProposals(): void;
+  withdrawProposals(): void;
   /** This process has stood still and heard nobody: no peer was silent meanwhile. */
-  afterStandstill(): void;
+  afterPause(): void;
   addPeer(peer: PeerAddress): void;
   updatePeer(peer: PeerAddress): void;
   removePeer(id: NodeId): void;
   /** Since when (monotonic ms) messages have come in from the peer without a break; undefined: not connected. */
   activeSinceMs(id: NodeId): number | undefined;
   /** Whether anything has come from the peer since this process last stood still: until then it may be gone without our knowing. */
-  isHeard(id: NodeId): boolean;
+  isSeenSincePause(id: NodeId): boolean;
   /** Whether the peer has shown itself to be etcd's server. */
   isEtcd(id: NodeId): boolean;
   close(): Promise<void>;

@@ -1,9 +1,9 @@
 import type { Clock } from "./clock.ts";
 
 /** Lets everything else that is due happen first. */
-export function nextTurn(clock: Clock): Promise<void> {
+export function nextIteration(clock: Clock): Promise<void> {
   return new Promise((resolve) => {
-    clock.nextTurn(resolve);
+    clock.nextIteration(resolve);
   });
 }
 

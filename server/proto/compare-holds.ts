@@ -21,7 +21,7 @@ const MISSING: ComparedKey = { version: 0, createRevision: 0, modRevision: 0, le
 export function compareHolds(compare: Compare, key: ComparedKey | undefined): boolean {
   // A missing key counts as all zeros, but a missing value is not the empty value: nothing holds for it.
   if (!key && compare.target === CompareTarget.VALUE) return false;
-  const order = orderOf(compare, key ?? MISSING);
+  const order = compareWithKey(compare, key ?? MISSING);
   switch (compare.result) {
     case CompareResult.EQUAL:
       return order === 0;
@@ -37,16 +37,16 @@ export function compareHolds(compare: Compare, key: ComparedKey | undefined): bo
   }
 }
 
-function orderOf(compare: Compare, key: ComparedKey): number {
+function compareWithKey(compare: Compare, key: ComparedKey): number {
   switch (compare.target) {
     case CompareTarget.VERSION:
-      return orderOfNumbers(key.version, wanted(compare, "version"));
+      return compareNumbers(key.version, expectedNumber(compare, "version"));
     case CompareTarget.CREATE:
-      return orderOfNumbers(key.createRevision, wanted(compare, "createRevision"));
+      return compareNumbers(key.createRevision, expectedNumber(compare, "createRevision"));
     case CompareTarget.MOD:
-      return orderOfNumbers(key.modRevision, wanted(compare, "modRevision"));
+      return compareNumbers(key.modRevision, expectedNumber(compare, "modRevision"));
     case CompareTarget.LEASE:
-      return orderOfNumbers(key.lease(), wanted(compare, "lease"));
+      return compareNumbers(key.lease(), expectedNumber(compare, "lease"));
     case CompareTarget.VALUE: {
       const { targetUnion } = compare;
       return compareBytes(key.value(), targetUnion.case === "value" ? targetUnion.value : EMPTY);
@@ -58,12 +58,12 @@ function orderOf(compare: Compare, key: ComparedKey): number {
 }
 
 /** What is compared with; 0 where the request has another member of the union set, or none. */
-function wanted(compare: Compare, name: "version" | "createRevision" | "modRevision" | "lease"): bigint {
+function expectedNumber(compare: Compare, name: "version" | "createRevision" | "modRevision" | "lease"): bigint {
   const { targetUnion } = compare;
   return targetUnion.case === name ? targetUnion.value : 0n;
 }
 
-function orderOfNumbers(a: number | bigint, b: bigint): number {
+function compareNumbers(a: number | bigint, b: bigint): number {
   if (a < b) return -1;
   return a > b ? 1 : 0;
 }

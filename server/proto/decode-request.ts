@@ -1,11 +1,11 @@
 import { fromBinary, type BinaryReadOptions, type DescMessage, type MessageShape } from "@bufbuild/protobuf";
-import { outlineOf } from "./message-walk.ts";
+import { scanMessage } from "./message-walk.ts";
 
 /** A field number that no message with a union uses, and whose tag needs only the first byte that any tag has. */
 export const UNUSED_FIELD = 15;
 
 /** The bit of a byte that says that the number goes on in the next one. */
-const CONTINUES = 0x80;
+const CONTINUATION_BIT = 0x80;
 
 /**
  * Reads a client's request as etcd does, where the generated decoder is more lenient: a known field with another wire type
@@ -17,15 +17,15 @@ export function decodeRequest<T extends DescMessage>(
   bytes: Uint8Array,
   options?: Partial<BinaryReadOptions>,
 ): MessageShape<T> {
-  const { replacedTags } = outlineOf(type, bytes);
+  const { replacedTags } = scanMessage(type, bytes);
   if (replacedTags.length === 0) return fromBinary(type, bytes, options);
-  const last = Uint8Array.from(bytes);
+  const patched = Uint8Array.from(bytes);
   // Fields that nobody knows are passed over.
-  for (const at of replacedTags) {
-    last[at] = (UNUSED_FIELD << 3) | ((last[at] ?? 0) & (CONTINUES | 7));
+  for (const offset of replacedTags) {
+    patched[offset] = (UNUSED_FIELD << 3) | ((patched[offset] ?? 0) & (CONTINUATION_BIT | 7));
     // A tag may be longer than it has to be.
-    for (let next = at; ((last[next] ?? 0) & CONTINUES) !== 0; next++)
-      last[next + 1] = (last[next + 1] ?? 0) & CONTINUES;
+    for (let next = offset; ((patched[next] ?? 0) & CONTINUATION_BIT) !== 0; next++)
+      patched[next + 1] = (patched[next + 1] ?? 0) & CONTINUATION_BIT;
   }
-  return fromBinary(type, last, { ...options, readUnknownFields: false });
+  return fromBinary(type, patched, { ...options, readUnknownFields: false });
 }

@@ -1,10 +1,10 @@
 import { Slab } from "../base/slab.ts";
 import type { InternalRaftRequest } from "./gen/raft_internal_pb.js";
 import type { PutRequest, TxnRequest } from "./gen/rpc_pb.js";
-import { rememberRequest, takeRequest, wireOf } from "./other-form.ts";
-import { plainly } from "./plainly.ts";
+import { cacheDecodedRequest, takeCachedRequest, cachedWireBytes } from "./other-form.ts";
+import { tryFastDecode } from "./plainly.ts";
 import { putSize, readPut, writePut } from "./put-codec.ts";
-import { isPlainTxn, readTxn, txnSize, writeTxn } from "./txn-codec.ts";
+import { canFastEncodeTxn, readTxn, txnSize, writeTxn } from "./txn-codec.ts";
 import { lengthDelimitedSize, numberFieldSize, WireWriter, type WireReader } from "./wire.ts";
 
 /*
@@ -17,10 +17,10 @@ const TAG = { put: 0x22, txn: 0x32, header: 802 } as const;
 const HEADER_TAG_BYTES = [0xa2, 0x06] as const;
 const HEADER = { id: 0x08, username: 0x12, authRevision: 0x18 } as const;
 /** Other names are left to the generated codecs. */
-const PLAIN_NAME = /^[\x20-\x7e]*$/;
+const PRINTABLE_ASCII = /^[\x20-\x7e]*$/;
 
 /** Entries live about equally long: in raft's log, until the store has them. */
-const entries = new Slab();
+const entrySlab = new Slab();
 
 /** Which request it is, and in whose name it is made. */
 export interface EntryOrigin {
@@ -32,26 +32,26 @@ export interface EntryOrigin {
 
 /** A put; undefined: the generated codec has to write it. */
 export function encodePutEntry(put: PutRequest, origin: EntryOrigin): Uint8Array | undefined {
-  if (put.$unknown || !isPlainName(origin.username)) return undefined;
+  if (put.$unknown || !isPrintableAscii(origin.username)) return undefined;
   return encodeEntry(TAG.put, put, putSize(put), writePut, origin);
 }
 
 /** The same for a transaction. */
 export function encodeTxnEntry(txn: TxnRequest, origin: EntryOrigin): Uint8Array | undefined {
-  if (!isPlainName(origin.username)) return undefined;
-  const wire = wireOf(txn);
+  if (!isPrintableAscii(origin.username)) return undefined;
+  const wire = cachedWireBytes(txn);
   if (wire) {
     const data = encodeEntry(TAG.txn, wire, wire.length, (writer, bytes) => writer.raw(bytes), origin);
-    rememberRequest(data, { ...entryOf(origin), txn });
+    cacheDecodedRequest(data, { ...createEntryRequest(origin), txn });
     return data;
   }
-  return isPlainTxn(txn) ? encodeEntry(TAG.txn, txn, txnSize(txn), writeTxn, origin) : undefined;
+  return canFastEncodeTxn(txn) ? encodeEntry(TAG.txn, txn, txnSize(txn), writeTxn, origin) : undefined;
 }
 
 /** The request in an entry of one of these kinds, or etcd's for the same; undefined: it is something else. */
-export function decodeHotEntry(data: Uint8Array): InternalRaftRequest | undefined {
+export function tryFastDecodeEntry(data: Uint8Array): InternalRaftRequest | undefined {
   const [tag] = data;
-  return tag === TAG.put || tag === TAG.txn ? (takeRequest(data) ?? plainly(data, readEntry)) : undefined;
+  return tag === TAG.put || tag === TAG.txn ? (takeCachedRequest(data) ?? tryFastDecode(data, readEntry)) : undefined;
 }
 
 function encodeEntry<T>(
@@ -64,7 +64,7 @@ function encodeEntry<T>(
   const nameLength = username === "" ? 0 : lengthDelimitedSize(username.length);
   const headerLength = numberFieldSize(id) + nameLength + numberFieldSize(authRevision);
   const size = lengthDelimitedSize(length) + 1 + lengthDelimitedSize(headerLength);
-  const writer = new WireWriter(entries.take(size));
+  const writer = new WireWriter(entrySlab.take(size));
   writer.byte(tag);
   writer.varint(length);
   write(writer, request);
@@ -104,15 +104,15 @@ function readOrigin(reader: WireReader): InternalRaftRequest | undefined {
     else if (tag === HEADER.authRevision) authRevision = reader.bigVarint();
     else return undefined;
   }
-  return isPlainName(username) ? entryOf({ id, username, authRevision }) : undefined;
+  return isPrintableAscii(username) ? createEntryRequest({ id, username, authRevision }) : undefined;
 }
 
 /** Most are empty, and that is known sooner. */
-function isPlainName(name: string): boolean {
-  return name === "" || PLAIN_NAME.test(name);
+function isPrintableAscii(name: string): boolean {
+  return name === "" || PRINTABLE_ASCII.test(name);
 }
 
-function entryOf({ id, username, authRevision }: EntryOrigin): InternalRaftRequest {
+function createEntryRequest({ id, username, authRevision }: EntryOrigin): InternalRaftRequest {
   const header = { $typeName: "etcdserverpb.RequestHeader", ID: id, username, authRevision } as const;
   return { $typeName: "etcdserverpb.InternalRaftRequest", ID: 0n, header };
 }

@@ -6,9 +6,9 @@ import { WireType } from "./wire.ts";
  * What a decoder makes an object for: messages in messages, elements of lists, fields that nobody knows. A million of them fit
  * into a request, and would hold the event loop for seconds. 50,000 operations of a transaction have half as many.
  */
-const MAX_PARTS = 200_000;
+const MAX_OBJECTS = 200_000;
 /** What one of them takes, roughly. */
-const PART_BYTES = 200;
+const OBJECT_BYTES = 200;
 /** An older way to put fields into fields, of which the API makes no use. */
 const GROUP_START = 3;
 const GROUP_END = 4;
@@ -17,9 +17,9 @@ const MAX_TAG = 0xffff_ffff;
 const MAX_DEPTH = 1000;
 
 /** What a message is like, found out without making any of its parts. */
-export interface MessageOutline {
+export interface MessageScan {
   /** No more are counted than matter. */
-  readonly hasTooManyParts: boolean;
+  readonly hasTooManyObjects: boolean;
   /** What it takes once it has been decoded. */
   readonly decodedBytes: number;
   /** Where the tags of those members of a union are that a later member replaces. */
@@ -27,104 +27,108 @@ export interface MessageOutline {
 }
 
 /** Whether a message would take too long to decode. */
-export function hasTooManyParts(type: DescMessage, bytes: Uint8Array): boolean {
-  return bytes.length > MAX_PARTS && outlineOf(type, bytes).hasTooManyParts;
+export function hasTooManyObjects(type: DescMessage, bytes: Uint8Array): boolean {
+  return bytes.length > MAX_OBJECTS && scanMessage(type, bytes).hasTooManyObjects;
 }
 
 /**
  * Throws a WireError for a known field with a wire type that is not its own, a tag that cannot be, and a field that goes beyond its
  * message. What else is malformed is the decoder's affair.
  */
-export function outlineOf(type: DescMessage, bytes: Uint8Array): MessageOutline {
-  const walk = new MessageWalk(bytes);
-  walk.within(type, bytes.length, 0);
-  const { parts, replacedTags } = walk;
-  return { hasTooManyParts: parts > MAX_PARTS, decodedBytes: bytes.length + parts * PART_BYTES, replacedTags };
+export function scanMessage(type: DescMessage, bytes: Uint8Array): MessageScan {
+  const scanner = new MessageScanner(bytes);
+  scanner.scanFields(type, bytes.length, 0);
+  const { objectCount, replacedTags } = scanner;
+  return {
+    hasTooManyObjects: objectCount > MAX_OBJECTS,
+    decodedBytes: bytes.length + objectCount * OBJECT_BYTES,
+    replacedTags,
+  };
 }
 
 /** One walk over the fields of a message. */
-class MessageWalk {
-  parts = 0;
+class MessageScanner {
+  objectCount = 0;
   readonly replacedTags: number[] = [];
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
   }
 
-  within(type: DescMessage, to: number, depth: number): void {
-    const fields = fieldsOf(type);
-    let unionTagAt: number | undefined;
-    while (this.#at < to && this.parts <= MAX_PARTS) {
-      const tagAt = this.#at;
-      const tag = this.#tag();
+  scanFields(type: DescMessage, limit: number, depth: number): void {
+    const fields = fieldsByNumber(type);
+    let oneofTagOffset: number | undefined;
+    while (this.#offset < limit && this.objectCount <= MAX_OBJECTS) {
+      const tagOffset = this.#offset;
+      const tag = this.#readTag();
       const wireType = tag % 8;
       const known = fields.get(Math.floor(tag / 8));
       if (known && wireType !== known.wireType && !(known.isPackable && wireType === WireType.Bytes))
         throw new WireError(`wrong wireType = ${String(wireType)} for field ${known.field.name}`);
-      if (!known || known.field.fieldKind === "list") this.parts++;
+      if (!known || known.field.fieldKind === "list") this.objectCount++;
       if (known?.field.oneof) {
-        if (unionTagAt !== undefined) this.replacedTags.push(unionTagAt);
-        unionTagAt = tagAt;
+        if (oneofTagOffset !== undefined) this.replacedTags.push(oneofTagOffset);
+        oneofTagOffset = tagOffset;
       }
-      if (wireType === WireType.Bytes) this.#value(known, this.#length(to), depth + 1);
-      else if (wireType === GROUP_START) this.#group(to);
-      else this.#number(wireType);
+      if (wireType === WireType.Bytes) this.#scanValue(known, this.#readLength(limit), depth + 1);
+      else if (wireType === GROUP_START) this.#skipGroup(limit);
+      else this.#skipNumber(wireType);
     }
-    if (this.#at > to) throw cutShort();
+    if (this.#offset > limit) throw unexpectedEof();
   }
 
   /** Passes over a group: what is in it are no fields of the message. */
-  #group(to: number): void {
-    for (let depth = 1; depth > 0 && this.parts <= MAX_PARTS;) {
-      if (this.#at >= to) throw cutShort();
-      const wireType = this.#tag() % 8;
-      this.parts++;
+  #skipGroup(limit: number): void {
+    for (let depth = 1; depth > 0 && this.objectCount <= MAX_OBJECTS;) {
+      if (this.#offset >= limit) throw unexpectedEof();
+      const wireType = this.#readTag() % 8;
+      this.objectCount++;
       if (wireType === GROUP_START) depth++;
       else if (wireType === GROUP_END) depth--;
-      else if (wireType === WireType.Bytes) this.#value(undefined, this.#length(to), 0);
-      else this.#number(wireType);
+      else if (wireType === WireType.Bytes) this.#scanValue(undefined, this.#readLength(limit), 0);
+      else this.#skipNumber(wireType);
     }
   }
 
-  #number(wireType: number): void {
-    if (wireType === WireType.Varint) this.#varint();
-    else if (wireType === WireType.Fixed64) this.#at += 8;
-    else if (wireType === WireType.Fixed32) this.#at += 4;
+  #skipNumber(wireType: number): void {
+    if (wireType === WireType.Varint) this.#readVarint();
+    else if (wireType === WireType.Fixed64) this.#offset += 8;
+    else if (wireType === WireType.Fixed32) this.#offset += 4;
   }
 
-  #value(known: KnownField | undefined, length: number, depth: number): void {
-    const end = this.#at + length;
+  #scanValue(known: KnownField | undefined, length: number, depth: number): void {
+    const end = this.#offset + length;
     const field = known?.field;
     if (field?.message && depth < MAX_DEPTH) {
-      if (field.fieldKind !== "list") this.parts++;
-      this.within(field.message, end, depth);
+      if (field.fieldKind !== "list") this.objectCount++;
+      this.scanFields(field.message, end, depth);
     } else if (known?.isPackable === true) {
       // All such lists of the API are of varints.
-      if (length > 0 && (this.#bytes[end - 1] ?? 0) >= 0x80) throw cutShort();
-      this.parts += length;
+      if (length > 0 && (this.#bytes[end - 1] ?? 0) >= 0x80) throw unexpectedEof();
+      this.objectCount += length;
     }
-    this.#at = end;
+    this.#offset = end;
   }
 
   /** The decoder keeps the lower 32 bits of a tag or a length, and would go another way than this walk. */
-  #tag(): number {
-    const tag = this.#varint();
+  #readTag(): number {
+    const tag = this.#readVarint();
     if (!(tag <= MAX_TAG)) throw new WireError("illegal tag");
     return tag;
   }
 
-  #length(to: number): number {
-    const length = this.#varint();
-    if (!(this.#at + length <= to)) throw cutShort();
+  #readLength(limit: number): number {
+    const length = this.#readVarint();
+    if (!(this.#offset + length <= limit)) throw unexpectedEof();
     return length;
   }
 
-  #varint(): number {
+  #readVarint(): number {
     let value = 0;
-    for (let factor = 1; this.#at < this.#bytes.length; factor *= 128) {
-      const byte = this.#bytes[this.#at++] ?? 0;
+    for (let factor = 1; this.#offset < this.#bytes.length; factor *= 128) {
+      const byte = this.#bytes[this.#offset++] ?? 0;
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) break;
     }
@@ -133,7 +137,7 @@ class MessageWalk {
 }
 
 /** The decoder would go on from where the field ends, beyond its message, and meet other fields than the walk. */
-function cutShort(): WireError {
+function unexpectedEof(): WireError {
   return new WireError("unexpected EOF");
 }
 
@@ -146,7 +150,7 @@ interface KnownField {
 
 const knownFields = new WeakMap<DescMessage, ReadonlyMap<number, KnownField>>();
 
-function fieldsOf(type: DescMessage): ReadonlyMap<number, KnownField> {
+function fieldsByNumber(type: DescMessage): ReadonlyMap<number, KnownField> {
   let fields = knownFields.get(type);
   if (!fields) knownFields.set(type, (fields = new Map(type.fields.map((field) => [field.number, knownField(field)]))));
   return fields;

@@ -8,30 +8,30 @@ import type { TxnRequest } from "./gen/rpc_pb.js";
  */
 
 /** Smaller ones are read and written faster than they are looked up. */
-const LARGE_BYTES = 16 * 1024;
+const MIN_CACHED_BYTES = 16 * 1024;
 
-const wires = new WeakMap<TxnRequest, Uint8Array>();
-const requests = new WeakMap<Uint8Array, InternalRaftRequest>();
+const wireBytesByTxn = new WeakMap<TxnRequest, Uint8Array>();
+const requestsByEntry = new WeakMap<Uint8Array, InternalRaftRequest>();
 
 /** Notes the bytes that a transaction was read from; there is nothing in them that the writer would leave out. */
-export function rememberWire(txn: TxnRequest, wire: Uint8Array): void {
-  if (wire.length >= LARGE_BYTES) wires.set(txn, wire);
+export function cacheWireBytes(txn: TxnRequest, wire: Uint8Array): void {
+  if (wire.length >= MIN_CACHED_BYTES) wireBytesByTxn.set(txn, wire);
 }
 
 /** The bytes of a transaction as its sender wrote them. */
-export function wireOf(txn: TxnRequest): Uint8Array | undefined {
-  return wires.get(txn);
+export function cachedWireBytes(txn: TxnRequest): Uint8Array | undefined {
+  return wireBytesByTxn.get(txn);
 }
 
 /** Notes what an entry's bytes were made of. */
-export function rememberRequest(data: Uint8Array, request: InternalRaftRequest): void {
-  if (data.length >= LARGE_BYTES) requests.set(data, request);
+export function cacheDecodedRequest(data: Uint8Array, request: InternalRaftRequest): void {
+  if (data.length >= MIN_CACHED_BYTES) requestsByEntry.set(data, request);
 }
 
 /** Hands out what these very bytes were made of, if it was here and is large, and forgets it. */
-export function takeRequest(data: Uint8Array): InternalRaftRequest | undefined {
-  if (data.length < LARGE_BYTES) return undefined;
-  const request = requests.get(data);
-  requests.delete(data);
+export function takeCachedRequest(data: Uint8Array): InternalRaftRequest | undefined {
+  if (data.length < MIN_CACHED_BYTES) return undefined;
+  const request = requestsByEntry.get(data);
+  requestsByEntry.delete(data);
   return request;
 }

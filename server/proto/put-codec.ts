@@ -2,7 +2,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import { decodeRequest } from "./decode-request.ts";
 import { PutRequestSchema, PutResponseSchema, type PutRequest, type PutResponse } from "./gen/rpc_pb.js";
 import { headerFieldSize, writeHeaderField } from "./header-codec.ts";
-import { plainly } from "./plainly.ts";
+import { tryFastDecode } from "./plainly.ts";
 import { bytesFieldSize, numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
 
 /*
@@ -16,7 +16,7 @@ const EMPTY = new Uint8Array(0);
 
 /** Reads etcdserverpb.PutRequest; key and value are views on the bytes. */
 export function decodePut(bytes: Uint8Array): PutRequest {
-  return plainly(bytes, readPut) ?? decodeRequest(PutRequestSchema, bytes);
+  return tryFastDecode(bytes, readPut) ?? decodeRequest(PutRequestSchema, bytes);
 }
 
 /** The bytes of etcdserverpb.PutResponse. */

@@ -56,7 +56,7 @@ export function decodeConfChange(bytes: Uint8Array = new Uint8Array()): ConfChan
   while (!reader.done) {
     const tag = reader.tag();
     if (tag === 0x08) id = reader.bigVarint();
-    else if (tag === 0x10) type = changeType(reader.varint());
+    else if (tag === 0x10) type = toChangeType(reader.varint());
     else if (tag === 0x18) nodeId = reader.bigVarint();
     else if (tag === 0x22) context = reader.bytes();
     else reader.skip(tag, 4);
@@ -72,7 +72,7 @@ export function decodeConfChangeV2(bytes: Uint8Array = new Uint8Array()): ConfCh
   let context: Uint8Array | undefined;
   while (!reader.done) {
     const tag = reader.tag();
-    if (tag === 0x08) transition = transitionOf(reader.varint());
+    if (tag === 0x08) transition = toTransition(reader.varint());
     else if (tag === 0x12) changes.push(readSingle(reader));
     else if (tag === 0x1a) context = reader.bytes();
     else reader.skip(tag, 3);
@@ -86,7 +86,7 @@ function readSingle(reader: WireReader): ConfChangeSingle {
   const outer = reader.enter();
   while (!reader.done) {
     const tag = reader.tag();
-    if (tag === 0x08) type = changeType(reader.varint());
+    if (tag === 0x08) type = toChangeType(reader.varint());
     else if (tag === 0x10) nodeId = reader.bigVarint();
     else reader.skip(tag, 2);
   }
@@ -108,14 +108,14 @@ function writeContext(writer: WireWriter, tag: number, context: Uint8Array | und
   writer.bytes(context);
 }
 
-function changeType(value: number): ConfChangeType {
+function toChangeType(value: number): ConfChangeType {
   return must(
     Object.values(ConfChangeType).find((known) => known === value),
     "the type of a committed membership change is known",
   );
 }
 
-function transitionOf(value: number): ConfChangeTransition {
+function toTransition(value: number): ConfChangeTransition {
   return must(
     Object.values(ConfChangeTransition).find((known) => known === value),
     "the transition of a committed membership change is known",

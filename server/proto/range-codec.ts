@@ -1,6 +1,6 @@
 import { decodeRequest } from "./decode-request.ts";
 import { RangeRequestSchema, type RangeRequest } from "./gen/rpc_pb.js";
-import { plainly } from "./plainly.ts";
+import { tryFastDecode } from "./plainly.ts";
 import { bytesFieldSize, enumFieldSize, numberFieldSize, type WireReader, type WireWriter } from "./wire.ts";
 
 const TAG = {
@@ -25,7 +25,7 @@ const EMPTY = new Uint8Array(0);
  * and whatever is out of the ordinary are left to that.
  */
 export function decodeRange(bytes: Uint8Array): RangeRequest {
-  return plainly(bytes, readRange) ?? decodeRequest(RangeRequestSchema, bytes);
+  return tryFastDecode(bytes, readRange) ?? decodeRequest(RangeRequestSchema, bytes);
 }
 
 /** The range that a reader is at; undefined: it holds something out of the ordinary. */

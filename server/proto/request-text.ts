@@ -10,25 +10,25 @@ const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\
  */
 export function requestText(schema: DescMessage, request: object): string {
   let text = "";
-  for (const word of wordsOf(schema, request)) {
-    text += word;
+  for (const token of textTokens(schema, request)) {
+    text += token;
     if (text.length > MAX_LENGTH) break;
   }
   return text.trimEnd();
 }
 
-function* wordsOf(schema: DescMessage, message: object): Generator<string> {
+function* textTokens(schema: DescMessage, message: object): Generator<string> {
   for (const field of schema.fields) {
-    const value = valueOf(field, message as Readonly<Record<string, unknown>>);
+    const value = fieldValue(field, message as Readonly<Record<string, unknown>>);
     if (value === undefined) continue;
     if (field.message) {
-      for (const part of (Array.isArray(value) ? value : [value]) as readonly object[]) {
+      for (const nested of (Array.isArray(value) ? value : [value]) as readonly object[]) {
         yield `${field.name}:<`;
-        yield* wordsOf(field.message, part);
+        yield* textTokens(field.message, nested);
         yield "> ";
       }
     } else if (value instanceof Uint8Array) {
-      yield field.name === "value" ? `value_size:${value.length} ` : `${field.name}:"${escaped(value)}" `;
+      yield field.name === "value" ? `value_size:${value.length} ` : `${field.name}:"${escapeBytes(value)}" `;
     } else {
       const scalar = value as number | bigint | boolean;
       yield `${field.name}:${field.enum?.value[Number(scalar)]?.name ?? String(scalar)} `;
@@ -37,7 +37,7 @@ function* wordsOf(schema: DescMessage, message: object): Generator<string> {
 }
 
 /** Undefined for a field that is not set. */
-function valueOf({ oneof, localName }: DescField, message: Readonly<Record<string, unknown>>): unknown {
+function fieldValue({ oneof, localName }: DescField, message: Readonly<Record<string, unknown>>): unknown {
   if (oneof) {
     const chosen = message[oneof.localName] as { readonly case?: string; readonly value?: unknown } | undefined;
     return chosen?.case === localName ? chosen.value : undefined;
@@ -46,7 +46,7 @@ function valueOf({ oneof, localName }: DescField, message: Readonly<Record<strin
   return (value instanceof Uint8Array ? value.length > 0 : Boolean(value)) ? value : undefined;
 }
 
-function escaped(bytes: Uint8Array): string {
+function escapeBytes(bytes: Uint8Array): string {
   const characters = Array.from(bytes.subarray(0, MAX_LENGTH), (byte) => {
     const character = String.fromCharCode(byte);
     return ESCAPES[character] ?? (byte >= 0x20 && byte < 0x7f ? character : `\\${byte.toString(8).padStart(3, "0")}`);

@@ -39,7 +39,7 @@ const MAX_ENUM = 4;
 const MAX_LEVELS = 8;
 
 /** Operations and comparisons that are read between two pauses. */
-const SLICE_PARTS = 1000;
+const ITEMS_PER_SLICE = 1000;
 
 const EMPTY = new Uint8Array(0);
 
@@ -51,7 +51,7 @@ export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | u
     const tag = reader.tag();
     if (tag !== TAG.compare && tag !== TAG.success && tag !== TAG.failure) return undefined;
     const outer = reader.enter();
-    if (!addPart(txn, tag, tag === TAG.compare ? readCompare(reader) : readOp(reader, levels))) return undefined;
+    if (!addItem(txn, tag, tag === TAG.compare ? readCompare(reader) : readOp(reader, levels))) return undefined;
     reader.leave(outer);
   }
   return txn;
@@ -61,20 +61,20 @@ export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | u
 export function* readTxnInSlices(
   reader: WireReader,
   levels = MAX_LEVELS,
-  read = { parts: 0 },
+  progress = { items: 0 },
 ): Slices<TxnRequest | undefined> {
   if (levels === 0) return undefined;
   const txn = emptyTxn();
   while (!reader.done) {
-    if (++read.parts % SLICE_PARTS === 0) yield;
+    if (++progress.items % ITEMS_PER_SLICE === 0) yield;
     const tag = reader.tag();
     if (tag !== TAG.compare && tag !== TAG.success && tag !== TAG.failure) return undefined;
     const outer = reader.enter();
-    let part: Compare | RequestOp | undefined;
-    if (tag === TAG.compare) part = readCompare(reader);
-    else if (reader.peek() !== OP_TAG.txn) part = readOp(reader, levels);
-    else part = yield* readNested(reader, (inner) => readTxnInSlices(inner, levels - 1, read));
-    if (!addPart(txn, tag, part)) return undefined;
+    let item: Compare | RequestOp | undefined;
+    if (tag === TAG.compare) item = readCompare(reader);
+    else if (reader.peek() !== OP_TAG.txn) item = readOp(reader, levels);
+    else item = yield* readNested(reader, (inner) => readTxnInSlices(inner, levels - 1, progress));
+    if (!addItem(txn, tag, item)) return undefined;
     reader.leave(outer);
   }
   return txn;
@@ -97,36 +97,36 @@ function emptyTxn(): TxnRequest {
 }
 
 /** False: there is none. */
-function addPart(txn: TxnRequest, tag: number, part: Compare | RequestOp | undefined): boolean {
-  if (!part) return false;
-  if (part.$typeName === "etcdserverpb.Compare") txn.compare.push(part);
-  else (tag === TAG.success ? txn.success : txn.failure).push(part);
+function addItem(txn: TxnRequest, tag: number, item: Compare | RequestOp | undefined): boolean {
+  if (!item) return false;
+  if (item.$typeName === "etcdserverpb.Compare") txn.compare.push(item);
+  else (tag === TAG.success ? txn.success : txn.failure).push(item);
   return true;
 }
 
 /** Whether the writer here knows all that is in a transaction. */
-export function isPlainTxn({ $unknown, compare, success, failure }: TxnRequest, levels = MAX_LEVELS): boolean {
-  if (levels === 0 || $unknown || compare.some((each) => each.$unknown)) return false;
-  return success.every((each) => isPlainOp(each, levels)) && failure.every((each) => isPlainOp(each, levels));
+export function canFastEncodeTxn({ $unknown, compare, success, failure }: TxnRequest, levels = MAX_LEVELS): boolean {
+  if (levels === 0 || $unknown || compare.some((comparison) => comparison.$unknown)) return false;
+  return success.every((op) => canFastEncodeOp(op, levels)) && failure.every((op) => canFastEncodeOp(op, levels));
 }
 
 /** Bytes of a transaction, without any prefix. */
 export function txnSize({ compare, success, failure }: TxnRequest): number {
   let size = 0;
-  for (const each of compare) size += lengthDelimitedSize(compareSize(each));
-  for (const each of success) size += lengthDelimitedSize(opSize(each));
-  for (const each of failure) size += lengthDelimitedSize(opSize(each));
+  for (const comparison of compare) size += lengthDelimitedSize(compareSize(comparison));
+  for (const op of success) size += lengthDelimitedSize(opSize(op));
+  for (const op of failure) size += lengthDelimitedSize(opSize(op));
   return size;
 }
 
 export function writeTxn(writer: WireWriter, { compare, success, failure }: TxnRequest): void {
-  for (const each of compare) {
+  for (const comparison of compare) {
     writer.byte(TAG.compare);
-    writer.varint(compareSize(each));
-    writeCompare(writer, each);
+    writer.varint(compareSize(comparison));
+    writeCompare(writer, comparison);
   }
-  for (const each of success) writeOp(writer, TAG.success, each);
-  for (const each of failure) writeOp(writer, TAG.failure, each);
+  for (const op of success) writeOp(writer, TAG.success, op);
+  for (const op of failure) writeOp(writer, TAG.failure, op);
 }
 
 function readOp(reader: WireReader, levels: number): RequestOp | undefined {
@@ -158,9 +158,9 @@ function readOp(reader: WireReader, levels: number): RequestOp | undefined {
   return { $typeName: "etcdserverpb.RequestOp", request };
 }
 
-function isPlainOp({ $unknown, request }: RequestOp, levels: number): boolean {
+function canFastEncodeOp({ $unknown, request }: RequestOp, levels: number): boolean {
   if ($unknown) return false;
-  return request.case === "requestTxn" ? isPlainTxn(request.value, levels - 1) : !request.value?.$unknown;
+  return request.case === "requestTxn" ? canFastEncodeTxn(request.value, levels - 1) : !request.value?.$unknown;
 }
 
 /** With the tag and the length that an operation has in its `RequestOp`. */
@@ -249,7 +249,7 @@ function readCompare(reader: WireReader): Compare | undefined {
       if (tag === COMPARE_TAG.result) compare.result = value;
       else compare.target = value;
     } else {
-      const name = numberNames.get(tag);
+      const name = numericTargetsByTag.get(tag);
       if (name === undefined) return undefined;
       compare.targetUnion = { case: name, value: BigInt.asIntN(64, reader.bigVarint()) };
     }
@@ -257,7 +257,7 @@ function readCompare(reader: WireReader): Compare | undefined {
   return compare;
 }
 
-const numberNames = new Map<number, "version" | "createRevision" | "modRevision" | "lease">([
+const numericTargetsByTag = new Map<number, "version" | "createRevision" | "modRevision" | "lease">([
   [COMPARE_TAG.version, "version"],
   [COMPARE_TAG.createRevision, "createRevision"],
   [COMPARE_TAG.modRevision, "modRevision"],

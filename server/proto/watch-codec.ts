@@ -2,7 +2,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import type { Event, KeyValue } from "./gen/kv_pb.js";
 import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "./gen/rpc_pb.js";
 import { encodeHeader } from "./header-codec.ts";
-import type { SharingForm } from "./sharing-form.ts";
+import type { SharedEncoding } from "./sharing-form.ts";
 import { bytesFieldSize, enumFieldSize, lengthDelimitedSize, numberFieldSize, WireWriter } from "./wire.ts";
 
 const TAG = {
@@ -21,12 +21,12 @@ const KV_TAG = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x
  * The form on the wire of a header, an event or a list of events that was sent before: it often goes to thousands of watchers. It stays with the
  * message, which nobody changes any more; a WeakMap would cost more than the encoding.
  */
-const FORM = Symbol("form on the wire");
+const CACHED_ENCODING = Symbol("form on the wire");
 
 /** Lists of up to so many bytes keep their form: nobody counts it while the list waits. */
-const MAX_KEPT_LIST_BYTES = 64 * 1024;
+const MAX_CACHED_LIST_BYTES = 64 * 1024;
 
-type EventList = readonly Event[] & { [FORM]?: Uint8Array };
+type EventList = readonly Event[] & { [CACHED_ENCODING]?: Uint8Array };
 
 /** The bytes of etcdserverpb.WatchResponse, as the generated codec writes them. */
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {
@@ -36,29 +36,29 @@ export function encodeWatchResponse(response: WatchResponse): Uint8Array {
 }
 
 /** The same, where responses with the same list of events share its bytes. Undefined: the list is not of that kind. */
-export function encodeSharingEvents(response: WatchResponse): SharingForm | undefined {
+export function encodeWithSharedEvents(response: WatchResponse): SharedEncoding | undefined {
   const { header, cancelReason } = response;
   const events: EventList = response.events;
   if (!header || cancelReason !== "" || events.length < 2) return undefined;
-  const known = events[FORM];
-  const shared = known ?? keptForm(events);
+  const cached = events[CACHED_ENCODING];
+  const shared = cached ?? encodeAndCacheList(events);
   if (!shared) return undefined;
   const own = beginResponse(response, header, 0).buffer;
-  return { own, shared, madeBytes: own.length + (known ? 0 : shared.length) };
+  return { own, shared, allocatedBytes: own.length + (cached ? 0 : shared.length) };
 }
 
-function keptForm(events: EventList): Uint8Array | undefined {
+function encodeAndCacheList(events: EventList): Uint8Array | undefined {
   // Those with previous values are one watcher's own.
   if (events.some(({ prevKv }) => prevKv !== undefined)) return undefined;
   const size = sizeOfList(events);
-  if (size > MAX_KEPT_LIST_BYTES) return undefined;
-  return (events[FORM] = writeList(new WireWriter(new Uint8Array(size)), events).buffer);
+  if (size > MAX_CACHED_LIST_BYTES) return undefined;
+  return (events[CACHED_ENCODING] = writeList(new WireWriter(new Uint8Array(size)), events).buffer);
 }
 
 /** Writes all but the events, and leaves so much room for them. */
 function beginResponse(response: WatchResponse, header: ResponseHeader, eventBytes: number): WireWriter {
   const { watchId, created, canceled, compactRevision, fragment } = response;
-  const headerBytes = formOfHeader(header);
+  const headerBytes = cachedHeaderBytes(header);
   const flags = (created ? 2 : 0) + (canceled ? 2 : 0) + (fragment ? 2 : 0);
   const size =
     lengthDelimitedSize(headerBytes.length) + numberFieldSize(watchId) + numberFieldSize(compactRevision) + flags;
@@ -75,29 +75,29 @@ function beginResponse(response: WatchResponse, header: ResponseHeader, eventByt
 
 function sizeOfList(events: readonly Event[]): number {
   let size = 0;
-  for (const event of events) size += lengthDelimitedSize(formOf(event).length);
+  for (const event of events) size += lengthDelimitedSize(cachedEventBytes(event).length);
   return size;
 }
 
 function writeList(writer: WireWriter, events: readonly Event[]): WireWriter {
   for (const event of events) {
     writer.byte(TAG.events);
-    writer.bytes(formOf(event));
+    writer.bytes(cachedEventBytes(event));
   }
   return writer;
 }
 
-function formOfHeader(header: ResponseHeader & { [FORM]?: Uint8Array }): Uint8Array {
-  return (header[FORM] ??= encodeHeader(header));
+function cachedHeaderBytes(header: ResponseHeader & { [CACHED_ENCODING]?: Uint8Array }): Uint8Array {
+  return (header[CACHED_ENCODING] ??= encodeHeader(header));
 }
 
 /** Events as a part of every response that has them, which is a message of its own; nothing is kept. */
 export function encodeEvents(events: readonly Event[]): Uint8Array {
   const sizes = events.map(eventSize);
   const writer = new WireWriter(new Uint8Array(sizes.reduce((sum, size) => sum + lengthDelimitedSize(size), 0)));
-  for (const [at, event] of events.entries()) {
+  for (const [index, event] of events.entries()) {
     writer.byte(TAG.events);
-    writer.varint(sizes[at] ?? 0);
+    writer.varint(sizes[index] ?? 0);
     writeEvent(writer, event);
   }
   return writer.buffer;
@@ -110,9 +110,9 @@ export function eventSize({ type, kv, prevKv }: Event): number {
   return enumFieldSize(type) + changed + previous;
 }
 
-function formOf(event: Event & { [FORM]?: Uint8Array }): Uint8Array {
+function cachedEventBytes(event: Event & { [CACHED_ENCODING]?: Uint8Array }): Uint8Array {
   // One with its previous value is a copy for some watchers.
-  return event.prevKv ? encodeEvent(event) : (event[FORM] ??= encodeEvent(event));
+  return event.prevKv ? encodeEvent(event) : (event[CACHED_ENCODING] ??= encodeEvent(event));
 }
 
 function encodeEvent(event: Event): Uint8Array {

@@ -32,10 +32,10 @@ export function varintSize(value: number): number {
 export function bigVarintSize(value: bigint): number {
   scratch.setBigUint64(0, value);
   const high = scratch.getUint32(0);
-  return high === 0 ? varintSize(scratch.getUint32(4)) : bigSize(high);
+  return high === 0 ? varintSize(scratch.getUint32(4)) : sizeFromHighBits(high);
 }
 
-function bigSize(high: number): number {
+function sizeFromHighBits(high: number): number {
   if (high < 0x8) return 5;
   if (high < 0x400) return 6;
   if (high < 0x20000) return 7;
@@ -167,7 +167,7 @@ export class WireReader {
     for (let i = 1; i < 8; i++) {
       const byte = this.#next();
       value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return safe(value);
+      if (byte < 0x80) return requireSafeInteger(value);
       factor *= 128;
     }
     throw new WireError("a counter exceeds 2^53");
@@ -257,7 +257,7 @@ export class WireReader {
   }
 }
 
-function safe(value: number): number {
+function requireSafeInteger(value: number): number {
   if (!Number.isSafeInteger(value)) throw new WireError("a counter exceeds 2^53");
   return value;
 }

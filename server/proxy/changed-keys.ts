@@ -42,8 +42,8 @@ export function keyChanges(
   responses: readonly ResponseOp[],
   revision: bigint,
 ): readonly KeyChange[] {
-  return operations.flatMap(({ request }, at): readonly KeyChange[] => {
-    const response = responses[at]?.response;
+  return operations.flatMap(({ request }, index): readonly KeyChange[] => {
+    const response = responses[index]?.response;
     if (request.case === "requestPut") return [{ key: request.value.key, revision, put: request.value }];
     if (request.case === "requestDeleteRange" && response?.case === "responseDeleteRange") {
       // What deletes nothing has no revision of its own, and so no place among the others.

@@ -5,7 +5,7 @@ import type { RegisteredProxy } from "./proxy-registry.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** Whom clients take for the members of the cluster. */
-export interface ClusterProxyParts {
+export interface ClusterProxyOptions {
   readonly upstream: Upstream;
   /** This proxy; undefined: clients are shown the real members. */
   readonly self: RegisteredProxy | undefined;
@@ -14,7 +14,7 @@ export interface ClusterProxyParts {
 }
 
 /** The Cluster service: changes go to the cluster, the list names the proxies, so that clients stay with them. */
-export function clusterProxy({ upstream, self, proxies }: ClusterProxyParts): Implementation<typeof Cluster> {
+export function clusterProxy({ upstream, self, proxies }: ClusterProxyOptions): Implementation<typeof Cluster> {
   const { memberAdd, memberRemove, memberUpdate, memberList, memberPromote } = Cluster.method;
   return {
     memberAdd: (request, call) => upstream.unary(memberAdd, request, call),

@@ -2,14 +2,14 @@ import { byteString, type ByteString } from "../base/byte-string.ts";
 import { Event_EventType as EventType, type KeyValue } from "../proto/gen/kv_pb.js";
 import { Code, RpcError } from "../rpc/status.ts";
 import type { KeyInterval } from "./key-namespace.ts";
-import { askForTxn, isAskedFor } from "./leasing-txns.ts";
+import { requestRevokeTxn, isRevokeRequested } from "./leasing-txns.ts";
 import type { Origin } from "./upstream.ts";
 import type { UpstreamKv } from "./upstream-kv.ts";
 import { watchFrom } from "./watch-from.ts";
 import type { OpenWatch } from "./watch-ranges.ts";
 
 /** Owners that are asked at once for one change. */
-const MAX_ASKED_AT_ONCE = 32;
+const MAX_CONCURRENT_REVOKES = 32;
 
 /** Leasing keys of others, as they were seen in an interval at a revision. */
 export interface ForeignKeys {
@@ -22,29 +22,29 @@ export interface ForeignKeys {
  * Asks the owners for these keys and waits until they have given them up: as long as their leases live if they do not
  * answer. Afterwards others may own them again.
  */
-export async function takeBack(
+export async function revokeOwnership(
   foreign: ForeignKeys,
   { kv, openWatch }: { readonly kv: UpstreamKv; readonly openWatch: OpenWatch },
   origin: Origin,
 ): Promise<void> {
-  const unasked = foreign.leasingKeys.filter((leasingKey) => !isAskedFor(leasingKey));
-  for (let at = 0; at < unasked.length; at += MAX_ASKED_AT_ONCE) {
-    const some = unasked.slice(at, at + MAX_ASKED_AT_ONCE);
-    await Promise.all(some.map((leasingKey) => kv.txn(askForTxn(leasingKey), origin)));
+  const toRevoke = foreign.leasingKeys.filter((leasingKey) => !isRevokeRequested(leasingKey));
+  for (let offset = 0; offset < toRevoke.length; offset += MAX_CONCURRENT_REVOKES) {
+    const batch = toRevoke.slice(offset, offset + MAX_CONCURRENT_REVOKES);
+    await Promise.all(batch.map((leasingKey) => kv.txn(requestRevokeTxn(leasingKey), origin)));
   }
-  await deleted(foreign, openWatch, origin);
+  await waitForDeletion(foreign, openWatch, origin);
 }
 
 /** Resolves when each of the leasing keys has been deleted after it was seen, or nobody can say any more whether. */
-async function deleted({ interval, leasingKeys, revision }: ForeignKeys, openWatch: OpenWatch, origin: Origin) {
-  const waited = new Set<ByteString>(leasingKeys.map(({ key }) => byteString(key)));
+async function waitForDeletion({ interval, leasingKeys, revision }: ForeignKeys, openWatch: OpenWatch, origin: Origin) {
+  const remaining = new Set<ByteString>(leasingKeys.map(({ key }) => byteString(key)));
   const outcome = Promise.withResolvers<void>();
   const start = { from: revision + 1n, token: origin.metadata("token") };
   const watch = watchFrom(openWatch, interval, start, ({ events, canceled, compactRevision, cancelReason }) => {
-    for (const { type, kv } of events) if (kv && type === EventType.DELETE) waited.delete(byteString(kv.key));
+    for (const { type, kv } of events) if (kv && type === EventType.DELETE) remaining.delete(byteString(kv.key));
     // What is compacted is not told any more: the leasing keys have to be looked at again.
-    if (waited.size === 0 || compactRevision > 0n) outcome.resolve();
-    else if (canceled) outcome.reject(refusedWait(cancelReason));
+    if (remaining.size === 0 || compactRevision > 0n) outcome.resolve();
+    else if (canceled) outcome.reject(watchRefusedError(cancelReason));
   });
   origin.onCancelled(() =>
     outcome.reject(
@@ -58,6 +58,6 @@ async function deleted({ interval, leasingKeys, revision }: ForeignKeys, openWat
   }
 }
 
-function refusedWait(reason: string): RpcError {
+function watchRefusedError(reason: string): RpcError {
   return new RpcError(Code.FAILED_PRECONDITION, `cannot watch the leasing keys: ${reason}`);
 }

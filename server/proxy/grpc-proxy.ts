@@ -12,7 +12,7 @@ import { kvProxy } from "./kv-proxy.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { leaseProxy } from "./lease-proxy.ts";
 import { leasingKv, type LeasingKv } from "./leasing-kv.ts";
-import { observeProxy } from "./proxy-metrics.ts";
+import { registerProxyMetrics } from "./proxy-metrics.ts";
 import { ProxyRegistry, type RegisteredProxy } from "./proxy-registry.ts";
 import { RevisionOrder } from "./revision-order.ts";
 import { sessionLeases, type SessionLeases } from "./session-leases.ts";
@@ -61,11 +61,11 @@ export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const ranges = new WatchRanges(openWatch);
   const leader = new LeaderWatch(upstream);
   const leases = sessionLeases(upstream);
-  const leasing = leasingOver(options, kv, leases, namespace);
+  const leasing = createLeasing(options, kv, leases, namespace);
   const clientKv = leasing?.kv ?? kv;
   const registry = self && group && new ProxyRegistry({ leases, kv: clientKv, openWatch, logger, self, ...group });
   const { service, counts } = kvProxy(clientKv);
-  observeProxy(metrics, counts, ranges);
+  registerProxyMetrics(metrics, counts, ranges);
   const methods = [
     ...bindService(KV, service),
     ...bindService(Watch, watchProxy({ ranges, kv, leader, logger })),
@@ -77,7 +77,7 @@ export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
 }
 
 /** Over the namespace, as in etcd: the prefix is one of the namespace's keys. */
-function leasingOver(
+function createLeasing(
   { upstream, logger, leasingPrefix: prefix }: GrpcProxyOptions,
   kv: UpstreamKv,
   leases: SessionLeases,

@@ -42,22 +42,22 @@ export class KeyNamespace {
   }
 
   /** The key without the prefix; undefined: it is outside. */
-  inner(key: Uint8Array): Uint8Array | undefined {
+  stripPrefix(key: Uint8Array): Uint8Array | undefined {
     const prefix = this.#prefix;
-    if (key.length < prefix.length || prefix.some((byte, at) => key[at] !== byte)) return undefined;
+    if (key.length < prefix.length || prefix.some((byte, index) => key[index] !== byte)) return undefined;
     return key.subarray(prefix.length);
   }
 
   range(request: RangeRequest): RangeRequest {
-    return { ...request, ...this.#named(request) };
+    return { ...request, ...this.#prefixNonEmpty(request) };
   }
 
   put(request: PutRequest): PutRequest {
-    return { ...request, key: this.#named({ key: request.key, rangeEnd: NO_END }).key };
+    return { ...request, key: this.#prefixNonEmpty({ key: request.key, rangeEnd: NO_END }).key };
   }
 
   deleteRange(request: DeleteRangeRequest): DeleteRangeRequest {
-    return { ...request, ...this.#named(request) };
+    return { ...request, ...this.#prefixNonEmpty(request) };
   }
 
   txn(request: TxnRequest): TxnRequest {
@@ -97,18 +97,18 @@ export class KeyNamespace {
   }
 
   /** With a prefix before it no key is empty any more, so the cluster would not refuse one. */
-  #named(interval: KeyInterval): KeyInterval {
+  #prefixNonEmpty(interval: KeyInterval): KeyInterval {
     if (interval.key.length === 0) throw new DomainError("empty-key");
     return this.interval(interval);
   }
 
   #end(rangeEnd: Uint8Array): Uint8Array {
     if (rangeEnd.length === 0) return rangeEnd;
-    return isToTheEnd(rangeEnd) ? prefixEnd(this.#prefix) : concatBytes([this.#prefix, rangeEnd]);
+    return isOpenEnded(rangeEnd) ? prefixEnd(this.#prefix) : concatBytes([this.#prefix, rangeEnd]);
   }
 
   #compare(compare: Compare): Compare {
-    return { ...compare, ...this.#named(compare) };
+    return { ...compare, ...this.#prefixNonEmpty(compare) };
   }
 
   #operation(operation: RequestOp): RequestOp {
@@ -147,11 +147,11 @@ export class KeyNamespace {
   }
 
   #strip(kv: KeyValue): void {
-    kv.key = this.inner(kv.key) ?? kv.key;
+    kv.key = this.stripPrefix(kv.key) ?? kv.key;
   }
 }
 
 /** Whether a range end means "to the end of all keys". */
-export function isToTheEnd(rangeEnd: Uint8Array): boolean {
+export function isOpenEnded(rangeEnd: Uint8Array): boolean {
   return rangeEnd.length === 1 && rangeEnd[0] === 0;
 }

@@ -3,8 +3,8 @@ import { Event_EventType as EventType, type Event } from "../proto/gen/kv_pb.js"
 import type { RangeRequest, RangeResponse, TxnResponse } from "../proto/gen/rpc_pb.js";
 import type { LeasedKeys } from "./leased-keys.ts";
 import type { LeasingLayout } from "./leasing-layout.ts";
-import { acquireTxn, isAskedFor, releaseTxn } from "./leasing-txns.ts";
-import { rangeOfOneKey } from "./owned-range.ts";
+import { acquireTxn, isRevokeRequested, releaseTxn } from "./leasing-txns.ts";
+import { singleKeyResponse } from "./owned-range.ts";
 import { NO_ORIGIN, originWith, type Origin } from "./upstream.ts";
 import type { UpstreamKv } from "./upstream-kv.ts";
 
@@ -12,7 +12,7 @@ import type { UpstreamKv } from "./upstream-kv.ts";
 const RELEASE_RETRY_MS = 500;
 
 /** What an owner of keys works with. */
-export interface KeyOwnerParts {
+export interface KeyOwnerDependencies {
   readonly kv: UpstreamKv;
   readonly keys: LeasedKeys;
   readonly layout: LeasingLayout;
@@ -23,26 +23,26 @@ export interface KeyOwnerParts {
 
 /** Takes keys and gives them up: the owner's half of the protocol. */
 export class KeyOwner {
-  readonly #parts: KeyOwnerParts;
+  readonly #dependencies: KeyOwnerDependencies;
 
-  constructor(parts: KeyOwnerParts) {
-    this.#parts = parts;
+  constructor(dependencies: KeyOwnerDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Reads a key, and owns it from then on if nobody else does. */
   async acquire(request: RangeRequest, leaseId: bigint, origin: Origin): Promise<RangeResponse> {
-    const { kv, keys, layout } = this.#parts;
+    const { kv, keys, layout } = this.#dependencies;
     const { key } = request;
     const acquisition = keys.beginAcquisition(key);
     try {
       const txn = acquireTxn(key, layout.leasingKey(key), leaseId);
       // Others wait for it, too: the caller's end is not its end.
       const response = await kv.txn(txn, originWith({ hasleader: origin.metadata("hasleader") }));
-      const found = readOf(response, 0)?.kvs[0];
+      const found = rangeResponseAt(response, 0)?.kvs[0];
       const revision = ownedSince(response, leaseId);
       if (revision === undefined) keys.postpone(key);
-      else acquisition.keep(revision, found);
-      return rangeOfOneKey(request, found, response.header);
+      else acquisition.commit(revision, found);
+      return singleKeyResponse(request, found, response.header);
     } catch {
       // Whatever it was: a cluster that takes no writes, or not these, may still answer a read.
       keys.postpone(key);
@@ -54,12 +54,12 @@ export class KeyOwner {
 
   /** Gives up what is owned of a key by a leasing key of this revision; resolves when that is gone, or the session is. */
   async release(key: Uint8Array, revision: bigint): Promise<void> {
-    const { kv, keys, layout, timing, leaseId } = this.#parts;
+    const { kv, keys, layout, timing, leaseId } = this.#dependencies;
     const session = leaseId();
     const release = keys.beginRelease(key, revision);
-    const mustTry = (): boolean => session !== undefined && leaseId() === session;
+    const isSameSession = (): boolean => session !== undefined && leaseId() === session;
     try {
-      while (mustTry()) {
+      while (isSameSession()) {
         try {
           await kv.txn(releaseTxn(layout.leasingKey(key), revision), NO_ORIGIN);
           return;
@@ -74,13 +74,13 @@ export class KeyOwner {
 
   /** What has happened to leasing keys: whoever is asked for a key gives it up, and what is gone is not owned. */
   onEvents(events: readonly Event[]): void {
-    const { keys, layout, leaseId } = this.#parts;
+    const { keys, layout, leaseId } = this.#dependencies;
     for (const { type, kv } of events) {
       const key = kv && layout.keyOf(kv.key);
       if (!key) continue;
       if (type === EventType.DELETE) {
-        keys.end(key, kv.modRevision - 1n);
-      } else if (isAskedFor(kv) && kv.lease === leaseId()) {
+        keys.endOwnership(key, kv.modRevision - 1n);
+      } else if (isRevokeRequested(kv) && kv.lease === leaseId()) {
         keys.postpone(key);
         void this.release(key, kv.createRevision);
       }
@@ -92,12 +92,14 @@ export class KeyOwner {
 function ownedSince(response: TxnResponse, leaseId: bigint): bigint | undefined {
   if (response.succeeded) return response.header?.revision;
   // A former try may have succeeded without our having heard of it.
-  const leasing = readOf(response, 1)?.kvs[0];
-  const hasLease = (readOf(response, 0)?.kvs[0]?.lease ?? 0n) !== 0n;
-  return leasing?.lease === leaseId && !isAskedFor(leasing) && !hasLease ? leasing.createRevision : undefined;
+  const leasingRecord = rangeResponseAt(response, 1)?.kvs[0];
+  const hasLease = (rangeResponseAt(response, 0)?.kvs[0]?.lease ?? 0n) !== 0n;
+  return leasingRecord?.lease === leaseId && !isRevokeRequested(leasingRecord) && !hasLease
+    ? leasingRecord.createRevision
+    : undefined;
 }
 
-function readOf({ responses }: TxnResponse, at: number): RangeResponse | undefined {
-  const response = responses[at]?.response;
+function rangeResponseAt({ responses }: TxnResponse, index: number): RangeResponse | undefined {
+  const response = responses[index]?.response;
   return response?.case === "responseRange" ? response.value : undefined;
 }

@@ -1,5 +1,5 @@
 import { byteString, type ByteString } from "../base/byte-string.ts";
-import { isToTheEnd, type KeyInterval } from "./key-namespace.ts";
+import { isOpenEnded, type KeyInterval } from "./key-namespace.ts";
 
 /** An interval of keys in a form in which many are compared: [from, to); `to` undefined: to the end. */
 export interface KeySpan {
@@ -11,7 +11,7 @@ export interface KeySpan {
 export function spanOf({ key, rangeEnd }: KeyInterval): KeySpan {
   const from = byteString(key);
   if (rangeEnd.length === 0) return { from, to: `${from}\0` };
-  return { from, to: isToTheEnd(rangeEnd) ? undefined : byteString(rangeEnd) };
+  return { from, to: isOpenEnded(rangeEnd) ? undefined : byteString(rangeEnd) };
 }
 
 /** Whether two spans have a key in common. */

@@ -32,18 +32,18 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
   };
   const service: Implementation<typeof KV> = {
     async range(request, call) {
-      const caller = callerOf(call);
+      const caller = callerToken(call);
       if (request.serializable) {
-        const known = cachedOrCompacted(() => cache.get(request, caller), counts);
-        if (known) return known;
+        const cached = countCacheLookup(() => cache.get(request, caller), counts);
+        if (cached) return cached;
       }
       const pending = cache.begin(request, caller);
       try {
         const response = await kv.range(request, call);
-        pending.keep(response);
+        pending.store(response);
         return response;
       } finally {
-        pending.forget();
+        pending.discard();
       }
     },
     rangeStream: () => {
@@ -51,19 +51,19 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
     },
     put: (request, call) => {
       const keys = { key: request.key, rangeEnd: NO_END };
-      return changing(cache, [keys], () => kv.put(request, call));
+      return withInvalidation(cache, [keys], () => kv.put(request, call));
     },
-    deleteRange: (request, call) => changing(cache, [request], () => kv.deleteRange(request, call)),
+    deleteRange: (request, call) => withInvalidation(cache, [request], () => kv.deleteRange(request, call)),
     async txn(request, call) {
       // A comparison may say that a key is not what is known of it; to be safe, that is forgotten.
       for (const compare of request.compare) cache.invalidate(compare);
-      const reads = new TxnReads(cache, request, callerOf(call));
+      const reads = new TxnReads(cache, request, callerToken(call));
       try {
-        const response = await changing(cache, changedByTxn(request), () => kv.txn(request, call));
-        reads.keep(response);
+        const response = await withInvalidation(cache, changedByTxn(request), () => kv.txn(request, call));
+        reads.store(response);
         return response;
       } finally {
-        reads.forget();
+        reads.discard();
       }
     },
     async compact(request, call) {
@@ -75,25 +75,29 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
   return { service, counts };
 }
 
-function callerOf(call: Origin): string {
+function callerToken(call: Origin): string {
   return call.metadata("token") ?? call.metadata("authorization") ?? "";
 }
 
 /** A refusal by the cache is an answer from it, too. */
-function cachedOrCompacted<T>(get: () => T | undefined, counts: CacheCounts): T | undefined {
-  let isKnown = true;
+function countCacheLookup<T>(get: () => T | undefined, counts: CacheCounts): T | undefined {
+  let isHit = true;
   try {
-    const known = get();
-    isKnown = known !== undefined;
-    return known;
+    const cached = get();
+    isHit = cached !== undefined;
+    return cached;
   } finally {
-    if (isKnown) counts.hits++;
+    if (isHit) counts.hits++;
     else counts.misses++;
   }
 }
 
 /** Forgets the keys before and after: what was read in between may be from before the change. */
-async function changing<T>(cache: RangeCache, changed: readonly KeyInterval[], change: () => Promise<T>): Promise<T> {
+async function withInvalidation<T>(
+  cache: RangeCache,
+  changed: readonly KeyInterval[],
+  change: () => Promise<T>,
+): Promise<T> {
   for (const keys of changed) cache.invalidate(keys);
   try {
     return await change();
@@ -108,21 +112,21 @@ class TxnReads {
   readonly #failure: readonly (PendingRange | undefined)[];
 
   constructor(cache: RangeCache, request: TxnRequest, caller: string) {
-    const isReading = changedByTxn(request).length === 0;
-    const begin = ({ request: asked }: RequestOp): PendingRange | undefined =>
-      isReading && asked.case === "requestRange" ? cache.begin(asked.value, caller) : undefined;
+    const isReadOnly = changedByTxn(request).length === 0;
+    const begin = ({ request: operation }: RequestOp): PendingRange | undefined =>
+      isReadOnly && operation.case === "requestRange" ? cache.begin(operation.value, caller) : undefined;
     this.#success = request.success.map(begin);
     this.#failure = request.failure.map(begin);
   }
 
-  keep({ succeeded, responses }: TxnResponse): void {
-    const taken = succeeded ? this.#success : this.#failure;
-    for (const [at, { response }] of responses.entries()) {
-      if (response.case === "responseRange") taken[at]?.keep(response.value);
+  store({ succeeded, responses }: TxnResponse): void {
+    const branch = succeeded ? this.#success : this.#failure;
+    for (const [index, { response }] of responses.entries()) {
+      if (response.case === "responseRange") branch[index]?.store(response.value);
     }
   }
 
-  forget(): void {
-    for (const pending of [...this.#success, ...this.#failure]) pending?.forget();
+  discard(): void {
+    for (const pending of [...this.#success, ...this.#failure]) pending?.discard();
   }
 }

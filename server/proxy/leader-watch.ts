@@ -7,11 +7,11 @@ import { originWith, type Origin, type Upstream } from "./upstream.ts";
 
 /** A key that is watched only to hear of the leader's loss, at a revision that never comes (etcd's grpcproxy/leader). */
 const KEY = new TextEncoder().encode("__lostleader");
-const NEVER = 2n ** 63n - 3n;
+const UNREACHABLE_REVISION = 2n ** 63n - 3n;
 /** Pause before the cluster is asked again whether it has a leader. */
 const RETRY_PAUSE_MS = 100;
 /** The wait for the cluster's first word on it, which a stream is not held up for longer. */
-const FIRST_WORD_MS = 1000;
+const FIRST_RESPONSE_TIMEOUT_MS = 1000;
 
 /** What a stream that goes on only with a leader holds. */
 export interface LeaderGuard {
@@ -52,21 +52,21 @@ export class LeaderWatch {
     this.#isWatching = true;
     for (;;) {
       try {
-        await this.#once();
+        await this.#watchOnce();
       } catch {
         // Whatever it was: who is asked for a leader and gives no stream has none.
       }
-      this.#lose();
+      this.#onLeaderLost();
       await pause(RETRY_PAUSE_MS, { keepsAlive: false });
     }
   }
 
-  async #once(): Promise<void> {
+  async #watchOnce(): Promise<void> {
     const stream = this.#upstream.duplex(Watch.method.watch, originWith({ hasleader: "true" }));
-    const value = { key: KEY, startRevision: NEVER };
+    const value = { key: KEY, startRevision: UNREACHABLE_REVISION };
     stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } }));
-    const timer = after(FIRST_WORD_MS, () => {
-      if (this.#hasLeader !== true) this.#lose();
+    const timer = after(FIRST_RESPONSE_TIMEOUT_MS, () => {
+      if (this.#hasLeader !== true) this.#onLeaderLost();
     });
     try {
       for await (const { created, canceled } of stream) {
@@ -78,7 +78,7 @@ export class LeaderWatch {
     }
   }
 
-  #lose(): void {
+  #onLeaderLost(): void {
     this.#hasLeader = false;
     for (const reject of this.#guards) reject(new DomainError("no-leader"));
     this.#guards.clear();

@@ -9,20 +9,20 @@ import type { Upstream } from "./upstream.ts";
 const MAX_OUTSTANDING = 1000;
 
 /** What the Lease service of a proxy works with. */
-export interface LeaseProxyParts {
+export interface LeaseProxyDependencies {
   readonly upstream: Upstream;
   readonly namespace: KeyNamespace | undefined;
   readonly leader: LeaderWatch;
 }
 
 /** The Lease service over the cluster's: renewals share streams, and only keys of the namespace are shown. */
-export function leaseProxy({ upstream, namespace, leader }: LeaseProxyParts): Implementation<typeof Lease> {
+export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependencies): Implementation<typeof Lease> {
   const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseLeases } = Lease.method;
   const renewals = new Map<string | undefined, LeaseRenewals>();
-  const renewalsOf = (token: string | undefined): LeaseRenewals => {
-    const known = renewals.get(token) ?? new LeaseRenewals(upstream, token);
-    renewals.set(token, known);
-    return known;
+  const renewalsForToken = (token: string | undefined): LeaseRenewals => {
+    const tokenRenewals = renewals.get(token) ?? new LeaseRenewals(upstream, token);
+    renewals.set(token, tokenRenewals);
+    return tokenRenewals;
   };
   return {
     leaseGrant: (request, call) => upstream.unary(leaseGrant, request, call),
@@ -30,12 +30,12 @@ export function leaseProxy({ upstream, namespace, leader }: LeaseProxyParts): Im
     leaseLeases: (request, call) => upstream.unary(leaseLeases, request, call),
     async leaseTimeToLive(request, call) {
       const response = await upstream.unary(leaseTimeToLive, request, call);
-      if (namespace) response.keys = response.keys.flatMap((key) => namespace.inner(key) ?? []);
+      if (namespace) response.keys = response.keys.flatMap((key) => namespace.stripPrefix(key) ?? []);
       return response;
     },
     async leaseKeepAlive(call) {
       const token = call.metadata("token");
-      const shared = renewalsOf(token);
+      const shared = renewalsForToken(token);
       const guard = leader.guard(call);
       shared.join();
       try {
@@ -64,7 +64,7 @@ async function keepAlive(
       failed.reject(error);
     }
   };
-  const takeRequests = async (): Promise<void> => {
+  const readRequests = async (): Promise<void> => {
     for await (const { ID } of call.requests) {
       const renewal = renew(ID).finally(() => outstanding.delete(renewal));
       outstanding.add(renewal);
@@ -72,8 +72,8 @@ async function keepAlive(
     }
     await Promise.all(outstanding);
   };
-  const gone = new Promise<void>((resolve) => {
+  const canceled = new Promise<void>((resolve) => {
     call.onCancelled(resolve);
   });
-  await Promise.race([takeRequests(), failed.promise, gone]);
+  await Promise.race([readRequests(), failed.promise, canceled]);
 }

@@ -10,14 +10,14 @@ import { pause } from "../timers/pause.ts";
 import { originWith, type Upstream, type UpstreamStream } from "./upstream.ts";
 
 /** How long a renewal may take, other members included; then its client learns that there was no answer. */
-const RENEWAL_PATIENCE_MS = 10_000;
+const RENEWAL_TIMEOUT_MS = 10_000;
 /** Pause before renewals that a member did not answer are sent to another one. */
 const RETRY_PAUSE_MS = 100;
 
 type Stream = UpstreamStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
 interface Renewal extends PromiseWithResolvers<LeaseKeepAliveResponse> {
-  readonly sinceMs: number;
+  readonly startedAtMs: number;
 }
 
 /** Renewals of leases, of all clients with the same token: one stream to the cluster, and one renewal of a lease at a time. */
@@ -52,11 +52,11 @@ export class LeaseRenewals {
 
   /** Renews a lease, or waits for the renewal that is on its way. */
   renew(id: bigint): Promise<LeaseKeepAliveResponse> {
-    const known = this.#waiting.get(id);
-    if (known) return known.promise;
-    const renewal = { ...Promise.withResolvers<LeaseKeepAliveResponse>(), sinceMs: performance.now() };
+    const pending = this.#waiting.get(id);
+    if (pending) return pending.promise;
+    const renewal = { ...Promise.withResolvers<LeaseKeepAliveResponse>(), startedAtMs: performance.now() };
     this.#waiting.set(id, renewal);
-    this.#open().send(requestOf(id));
+    this.#open().send(keepAliveRequest(id));
     return renewal.promise;
   }
 
@@ -80,26 +80,26 @@ export class LeaseRenewals {
     }
     if (this.#stream !== stream) return;
     this.#stream = undefined;
-    await this.#repeat(failure);
+    await this.#retryPending(failure);
   }
 
   /** A renewal may be sent twice: the second one changes nothing. */
-  async #repeat(failure: unknown): Promise<void> {
-    const isPassing = failure instanceof RpcError && failure.code === Code.UNAVAILABLE;
+  async #retryPending(failure: unknown): Promise<void> {
+    const isTransient = failure instanceof RpcError && failure.code === Code.UNAVAILABLE;
     const nowMs = performance.now();
-    for (const [id, { sinceMs, reject }] of this.#waiting) {
-      if (isPassing && nowMs - sinceMs < RENEWAL_PATIENCE_MS) continue;
+    for (const [id, { startedAtMs, reject }] of this.#waiting) {
+      if (isTransient && nowMs - startedAtMs < RENEWAL_TIMEOUT_MS) continue;
       this.#waiting.delete(id);
       reject(failure);
     }
     if (this.#waiting.size === 0) return;
     await pause(RETRY_PAUSE_MS);
     if (this.isUnused) return;
-    const again = this.#open();
-    for (const id of this.#waiting.keys()) again.send(requestOf(id));
+    const stream = this.#open();
+    for (const id of this.#waiting.keys()) stream.send(keepAliveRequest(id));
   }
 }
 
-function requestOf(id: bigint): LeaseKeepAliveRequest {
+function keepAliveRequest(id: bigint): LeaseKeepAliveRequest {
   return create(LeaseKeepAliveRequestSchema, { ID: id });
 }

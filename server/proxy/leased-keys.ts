@@ -16,7 +16,7 @@ const MAX_POSTPONED = 8192;
 /** A key that this proxy tries to own; `finish` ends that in any case. */
 export interface Acquisition {
   /** It has come to own the key, unless that is over already. */
-  keep(revision: bigint, kv: KeyValue | undefined): void;
+  commit(revision: bigint, kv: KeyValue | undefined): void;
   finish(): void;
 }
 
@@ -34,7 +34,7 @@ export class LeasedKeys {
   readonly #acquiring = new Map<ByteString, Pending>();
   readonly #releasing = new Map<ByteString, number>();
   readonly #postponed = new Map<ByteString, number>();
-  readonly #held = new Set<readonly KeySpan[]>();
+  readonly #blockedSpans = new Set<readonly KeySpan[]>();
 
   constructor(nowMs: () => number, maxOwned = MAX_OWNED) {
     this.#nowMs = nowMs;
@@ -62,7 +62,7 @@ export class LeasedKeys {
   }
 
   /** The key that was not read for longest, if there is no room for another one and it was not read for long. */
-  idle(): readonly [key: Uint8Array, owned: OwnedKey] | undefined {
+  evictionCandidate(): readonly [key: Uint8Array, owned: OwnedKey] | undefined {
     if (this.#owned.size < this.#maxOwned) return undefined;
     for (const [id, owned] of this.#owned) {
       return this.#nowMs() - owned.readAtMs < IDLE_MS ? undefined : [bytesOf(id), owned];
@@ -74,7 +74,7 @@ export class LeasedKeys {
     const id = byteString(key);
     if (this.#owned.size + this.#acquiring.size >= this.#maxOwned) return false;
     if (this.#owned.has(id) || this.#acquiring.has(id) || this.#releasing.has(id)) return false;
-    for (const held of this.#held) if (held.some((span) => spanHas(span, id))) return false;
+    for (const spans of this.#blockedSpans) if (spans.some((span) => spanHas(span, id))) return false;
     const notBeforeMs = this.#postponed.get(id);
     if (notBeforeMs === undefined) return true;
     if (this.#nowMs() < notBeforeMs) return false;
@@ -83,7 +83,7 @@ export class LeasedKeys {
   }
 
   /** The end of the acquisition that is on its way, if there is one. */
-  acquisitionOf(key: Uint8Array): Promise<void> | undefined {
+  pendingAcquisition(key: Uint8Array): Promise<void> | undefined {
     return this.#acquiring.get(byteString(key))?.finished.promise;
   }
 
@@ -92,9 +92,9 @@ export class LeasedKeys {
     const pending: Pending = { finished: Promise.withResolvers(), endedUpTo: -1n };
     this.#acquiring.set(id, pending);
     return {
-      keep: (revision, kv) => {
-        const isOver = revision <= pending.endedUpTo || this.#acquiring.get(id) !== pending;
-        if (!isOver) this.#owned.set(id, new OwnedKey(revision, kv, this.#nowMs()));
+      commit: (revision, kv) => {
+        const isObsolete = revision <= pending.endedUpTo || this.#acquiring.get(id) !== pending;
+        if (!isObsolete) this.#owned.set(id, new OwnedKey(revision, kv, this.#nowMs()));
       },
       finish: () => {
         if (this.#acquiring.get(id) === pending) this.#acquiring.delete(id);
@@ -104,7 +104,7 @@ export class LeasedKeys {
   }
 
   /** Whatever the proxy has owned of a key by a leasing key created up to this revision is over, known already or not. */
-  end(key: Uint8Array, upTo: bigint): void {
+  endOwnership(key: Uint8Array, upTo: bigint): void {
     const id = byteString(key);
     const owned = this.#owned.get(id);
     if (owned && owned.revision <= upTo) this.#owned.delete(id);
@@ -115,13 +115,13 @@ export class LeasedKeys {
   /** The same, and until `finish` the key is not acquired: its leasing key may still be there. */
   beginRelease(key: Uint8Array, upTo: bigint): { finish(): void } {
     const id = byteString(key);
-    this.end(key, upTo);
+    this.endOwnership(key, upTo);
     this.#releasing.set(id, (this.#releasing.get(id) ?? 0) + 1);
     return {
       finish: () => {
-        const others = (this.#releasing.get(id) ?? 1) - 1;
-        if (others === 0) this.#releasing.delete(id);
-        else this.#releasing.set(id, others);
+        const remaining = (this.#releasing.get(id) ?? 1) - 1;
+        if (remaining === 0) this.#releasing.delete(id);
+        else this.#releasing.set(id, remaining);
       },
     };
   }
@@ -132,17 +132,17 @@ export class LeasedKeys {
     this.#postponed.delete(id);
     this.#postponed.set(id, this.#nowMs() + POSTPONE_MS);
     if (this.#postponed.size <= MAX_POSTPONED) return;
-    for (const first of this.#postponed.keys()) {
-      this.#postponed.delete(first);
+    for (const oldest of this.#postponed.keys()) {
+      this.#postponed.delete(oldest);
       return;
     }
   }
 
   /** Keys in these intervals are not acquired until `finish`. */
-  hold(intervals: readonly KeyInterval[]): { finish(): void } {
-    const held = intervals.map(spanOf);
-    this.#held.add(held);
-    return { finish: () => void this.#held.delete(held) };
+  blockAcquisition(intervals: readonly KeyInterval[]): { finish(): void } {
+    const spans = intervals.map(spanOf);
+    this.#blockedSpans.add(spans);
+    return { finish: () => void this.#blockedSpans.delete(spans) };
   }
 
   /** The lease is lost, and all that was owned with it. */

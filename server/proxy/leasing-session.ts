@@ -1,5 +1,5 @@
 import { messageOf } from "../base/message-of.ts";
-import { isPassing } from "../client/passing-failure.ts";
+import { isTransientFailure } from "../client/passing-failure.ts";
 import { renewalPeriodMs } from "../client/renewal-period.ts";
 import type { Timing } from "../client/timing.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -16,16 +16,16 @@ const CLOCK_DRIFT_MS = 500;
 /** Pause before another try to renew a lease, or to begin a session. */
 const RETRY_PAUSE_MS = 1000;
 /** How long the end of the process may wait for the cluster to take the lease back. */
-const CLOSE_PATIENCE_MS = 2000;
+const CLOSE_TIMEOUT_MS = 2000;
 
 /** What a session works with, and whom it tells. */
-export interface LeasingSessionParts {
+export interface LeasingSessionOptions {
   readonly leases: SessionLeases;
   readonly openWatch: OpenWatch;
   /** All leasing keys. */
   readonly keys: KeyInterval;
   /** Fails if the cluster does not answer those who give no name any more. */
-  readonly mayRead: () => Promise<unknown>;
+  readonly checkReadAccess: () => Promise<unknown>;
   readonly timing: Timing;
   readonly logger: Logger;
   /** What happens to leasing keys, from the beginning of the session on. */
@@ -46,56 +46,56 @@ interface Session {
  * even if nobody could say so.
  */
 export class LeasingSession {
-  readonly #parts: LeasingSessionParts;
+  readonly #options: LeasingSessionOptions;
   readonly #close = new AbortController();
   readonly #ended: Promise<void>;
   #session: Session | undefined;
 
-  constructor(parts: LeasingSessionParts) {
-    this.#parts = parts;
+  constructor(options: LeasingSessionOptions) {
+    this.#options = options;
     this.#ended = this.#run();
   }
 
   /** The lease; undefined: there is none now, or it may have ended. */
   get leaseId(): bigint | undefined {
     const session = this.#session;
-    return session && this.#parts.timing.nowMs() < session.aliveUntilMs ? session.leaseId : undefined;
+    return session && this.#options.timing.nowMs() < session.aliveUntilMs ? session.leaseId : undefined;
   }
 
   /** Gives everything back; resolves when the cluster has heard it, or cannot be told. */
   async close(): Promise<void> {
     this.#close.abort();
-    await Promise.race([this.#ended, this.#parts.timing.sleep(CLOSE_PATIENCE_MS)]);
+    await Promise.race([this.#ended, this.#options.timing.sleep(CLOSE_TIMEOUT_MS)]);
   }
 
   async #run(): Promise<void> {
-    const { timing, logger } = this.#parts;
+    const { timing, logger } = this.#options;
     const { signal } = this.#close;
-    let told = "";
+    let lastLoggedError = "";
     while (!signal.aborted) {
       try {
-        const reason = await this.#once();
-        told = "";
+        const reason = await this.#runSession();
+        lastLoggedError = "";
         if (!signal.aborted) logger.warn("the leasing session ended; starting a new one", { reason });
       } catch (error) {
         // Where users have to log in this may go on for ever: it is told once.
         const reason = messageOf(error);
-        if (reason !== told) logger.warn("failed to start a leasing session; retrying", { error: reason });
-        told = reason;
+        if (reason !== lastLoggedError) logger.warn("failed to start a leasing session; retrying", { error: reason });
+        lastLoggedError = reason;
       }
       await timing.sleep(RETRY_PAUSE_MS, signal);
     }
   }
 
   /** From the lease's beginning to its end, or to that of the watch: the reason. */
-  async #once(): Promise<string> {
-    const { leases, mayRead, timing, logger, onEnd } = this.#parts;
-    await mayRead();
-    const askedMs = timing.nowMs();
+  async #runSession(): Promise<string> {
+    const { leases, checkReadAccess, timing, logger, onEnd } = this.#options;
+    await checkReadAccess();
+    const requestedAtMs = timing.nowMs();
     const { leaseId, ttlSeconds, revision } = await leases.grant(TTL_SECONDS);
-    const session = { leaseId, aliveUntilMs: aliveUntil(askedMs, ttlSeconds) };
-    const over = new AbortController();
-    const signal = AbortSignal.any([over.signal, this.#close.signal]);
+    const session = { leaseId, aliveUntilMs: aliveUntil(requestedAtMs, ttlSeconds) };
+    const sessionAbort = new AbortController();
+    const signal = AbortSignal.any([sessionAbort.signal, this.#close.signal]);
     const watch = this.#watch(revision + 1n);
     this.#session = session;
     logger.info("started a leasing session", { lease: leaseId.toString(16), "lease-ttl": ttlSeconds });
@@ -104,7 +104,7 @@ export class LeasingSession {
     } catch (error) {
       return messageOf(error);
     } finally {
-      over.abort();
+      sessionAbort.abort();
       this.#session = undefined;
       watch.close();
       onEnd();
@@ -115,33 +115,33 @@ export class LeasingSession {
 
   /** Until it ends or the signal says so. */
   async #keepAlive(session: Session, signal: AbortSignal): Promise<string> {
-    const { timing } = this.#parts;
+    const { timing } = this.#options;
     for (;;) {
       await timing.sleep(renewalPeriodMs(TTL_SECONDS), signal);
       if (signal.aborted) return "the proxy is shutting down";
-      const late = timing.sleep(session.aliveUntilMs - timing.nowMs(), signal).then(() => undefined);
-      const renewed = await Promise.race([this.#renewed(session.leaseId, signal), late]);
+      const expired = timing.sleep(session.aliveUntilMs - timing.nowMs(), signal).then(() => undefined);
+      const renewed = await Promise.race([this.#renewWithRetry(session.leaseId, signal), expired]);
       // Who was asked to give something up after that has not heard it.
       const isLate = timing.nowMs() >= session.aliveUntilMs;
       if (!renewed || isLate) return "the cluster did not renew the lease in time";
       if (renewed.ttlSeconds <= 0) return "the lease expired or was revoked";
-      session.aliveUntilMs = aliveUntil(renewed.askedMs, renewed.ttlSeconds);
+      session.aliveUntilMs = aliveUntil(renewed.requestedAtMs, renewed.ttlSeconds);
     }
   }
 
   /** Undefined once the signal has ended it: until then the cluster is asked again and again. */
-  async #renewed(
+  async #renewWithRetry(
     leaseId: bigint,
     signal: AbortSignal,
-  ): Promise<{ readonly askedMs: number; readonly ttlSeconds: number } | undefined> {
-    const { leases, mayRead, timing } = this.#parts;
+  ): Promise<{ readonly requestedAtMs: number; readonly ttlSeconds: number } | undefined> {
+    const { leases, checkReadAccess, timing } = this.#options;
     while (!signal.aborted) {
       try {
-        const askedMs = timing.nowMs();
-        await mayRead();
-        return { askedMs, ttlSeconds: await leases.renew(leaseId) };
+        const requestedAtMs = timing.nowMs();
+        await checkReadAccess();
+        return { requestedAtMs, ttlSeconds: await leases.renew(leaseId) };
       } catch (error) {
-        if (!isPassing(error)) throw error;
+        if (!isTransientFailure(error)) throw error;
       }
       await timing.sleep(RETRY_PAUSE_MS, signal);
     }
@@ -149,7 +149,7 @@ export class LeasingSession {
   }
 
   #watch(from: bigint): { readonly ended: Promise<string>; close(): void } {
-    const { openWatch, keys, onEvents } = this.#parts;
+    const { openWatch, keys, onEvents } = this.#options;
     const ended = Promise.withResolvers<string>();
     const watch = watchFrom(openWatch, keys, { from, token: undefined }, ({ events, canceled, cancelReason }) => {
       onEvents(events);
@@ -159,6 +159,6 @@ export class LeasingSession {
   }
 }
 
-function aliveUntil(askedMs: number, ttlSeconds: number): number {
-  return askedMs + ttlSeconds * 1000 - CLOCK_DRIFT_MS;
+function aliveUntil(requestedAtMs: number, ttlSeconds: number): number {
+  return requestedAtMs + ttlSeconds * 1000 - CLOCK_DRIFT_MS;
 }

@@ -16,7 +16,7 @@ import { NO_END, type KeyInterval } from "./key-namespace.ts";
 const REVOKE = new TextEncoder().encode("REVOKE");
 
 /** Whether somebody asks for a key, by the value of its leasing key. */
-export function isAskedFor({ value }: Pick<KeyValue, "value">): boolean {
+export function isRevokeRequested({ value }: Pick<KeyValue, "value">): boolean {
   return equalBytes(value, REVOKE);
 }
 
@@ -38,16 +38,16 @@ export function haveNoLease({ key, rangeEnd }: KeyInterval): Compare {
  */
 export function acquireTxn(key: Uint8Array, leasingKey: Uint8Array, lease: bigint): TxnRequest {
   const read = { request: { case: "requestRange" as const, value: { key } } };
-  const own = { request: { case: "requestPut" as const, value: { key: leasingKey, lease } } };
-  const seeOwner = { request: { case: "requestRange" as const, value: { key: leasingKey } } };
+  const putLeasingKey = { request: { case: "requestPut" as const, value: { key: leasingKey, lease } } };
+  const readLeasingKey = { request: { case: "requestRange" as const, value: { key: leasingKey } } };
   const compare = [createdAt(leasingKey, 0n), haveNoLease({ key, rangeEnd: NO_END })];
-  return create(TxnRequestSchema, { compare, success: [read, own], failure: [read, seeOwner] });
+  return create(TxnRequestSchema, { compare, success: [read, putLeasingKey], failure: [read, readLeasingKey] });
 }
 
 /** Asks the owner to give a key up; the leasing key stays with the owner's lease. */
-export function askForTxn({ key, createRevision }: KeyValue): TxnRequest {
-  const ask = { case: "requestPut" as const, value: { key, value: REVOKE, ignoreLease: true } };
-  return create(TxnRequestSchema, { compare: [createdAt(key, createRevision)], success: [{ request: ask }] });
+export function requestRevokeTxn({ key, createRevision }: KeyValue): TxnRequest {
+  const putRevoke = { case: "requestPut" as const, value: { key, value: REVOKE, ignoreLease: true } };
+  return create(TxnRequestSchema, { compare: [createdAt(key, createRevision)], success: [{ request: putRevoke }] });
 }
 
 /** Gives up what was owned since a revision. */
@@ -62,8 +62,8 @@ export function guardedTxn(
   operations: readonly RequestOp[],
   intervals: readonly KeyInterval[],
 ): TxnRequest {
-  const see = intervals.map(({ key, rangeEnd }) => ({
+  const reads = intervals.map(({ key, rangeEnd }) => ({
     request: { case: "requestRange" as const, value: { key, rangeEnd } },
   }));
-  return create(TxnRequestSchema, { compare: [...guards], success: [...operations], failure: see });
+  return create(TxnRequestSchema, { compare: [...guards], success: [...operations], failure: reads });
 }

@@ -4,7 +4,7 @@ import { isEncrypted, type UpstreamTls } from "./upstream-channel.ts";
 import type { MetricsText } from "./proxy-http.ts";
 
 /** What a member is given to answer. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** The metrics of a member, by plain HTTP as a scraper would ask, or by HTTPS where calls are encrypted too. */
 export function memberMetrics(endpoint: string, tls: UpstreamTls | undefined): Promise<MetricsText> {
@@ -29,7 +29,7 @@ export function memberMetrics(endpoint: string, tls: UpstreamTls | undefined): P
         resolve({ contentType: "text/plain; version=0.0.4", text: Buffer.concat(chunks).toString("utf8") });
       });
     });
-    request.setTimeout(PATIENCE_MS, () => request.destroy(new Error(`${url.href} does not respond`)));
+    request.setTimeout(TIMEOUT_MS, () => request.destroy(new Error(`${url.href} does not respond`)));
     request.on("error", reject);
   });
 }

@@ -12,9 +12,9 @@ export class OwnedKey {
   /** When it was read last. */
   readAtMs: number;
   #kv: KeyValue | undefined;
-  #writes = 0;
+  #writesInFlight = 0;
   #unsettled: KeyChange[] = [];
-  #quiet = Promise.withResolvers<void>();
+  #settled = Promise.withResolvers<void>();
 
   constructor(revision: bigint, kv: KeyValue | undefined, nowMs: number) {
     this.revision = revision;
@@ -24,7 +24,7 @@ export class OwnedKey {
 
   /** Whether the state is known: while own changes are on their way, only the cluster knows which of them have happened. */
   get isSettled(): boolean {
-    return this.#writes === 0;
+    return this.#writesInFlight === 0;
   }
 
   /** The key; undefined: there is none. */
@@ -33,33 +33,33 @@ export class OwnedKey {
   }
 
   /** A promise of fewer changes on their way, if there are too many. */
-  get crowd(): Promise<void> | undefined {
-    return this.#writes + this.#unsettled.length >= MAX_UNSETTLED ? this.#quiet.promise : undefined;
+  get backpressure(): Promise<void> | undefined {
+    return this.#writesInFlight + this.#unsettled.length >= MAX_UNSETTLED ? this.#settled.promise : undefined;
   }
 
   /** Changes are on their way: `end` says which have happened. Answers may overtake each other. */
   beginWrite(): { readonly end: (changes: readonly KeyChange[]) => void } {
-    this.#writes++;
+    this.#writesInFlight++;
     return {
       end: (changes) => {
-        this.#writes--;
+        this.#writesInFlight--;
         this.#unsettled.push(...changes);
-        if (this.#writes === 0) this.#settle();
+        if (this.#writesInFlight === 0) this.#settle();
       },
     };
   }
 
   #settle(): void {
     const inOrder = this.#unsettled.toSorted((a, b) => Number(a.revision - b.revision));
-    for (const change of inOrder) this.#kv = changed(this.#kv, change);
+    for (const change of inOrder) this.#kv = applyChange(this.#kv, change);
     this.#unsettled = [];
-    this.#quiet.resolve();
-    this.#quiet = Promise.withResolvers();
+    this.#settled.resolve();
+    this.#settled = Promise.withResolvers();
   }
 }
 
 /** What a change makes of a key that has no lease. */
-function changed(kv: KeyValue | undefined, { key, revision, put }: KeyChange): KeyValue | undefined {
+function applyChange(kv: KeyValue | undefined, { key, revision, put }: KeyChange): KeyValue | undefined {
   if (!put) return undefined;
   return create(KeyValueSchema, {
     key: key.slice(),

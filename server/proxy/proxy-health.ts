@@ -6,8 +6,8 @@ import { after } from "../timers/after.ts";
 import type { Origin, Upstream } from "./upstream.ts";
 
 /** How long a read and a watch may take. */
-const READ_PATIENCE_MS = 1000;
-const WATCH_PATIENCE_MS = 3000;
+const READ_TIMEOUT_MS = 1000;
+const WATCH_TIMEOUT_MS = 3000;
 /** The key that is read; it need not be there. */
 const KEY = Uint8Array.of(0x61);
 
@@ -19,7 +19,7 @@ export interface Health {
 
 /** Whether a linearizable read is answered: a refusal is an answer, too. */
 export async function readHealth(upstream: Upstream): Promise<Health> {
-  const [origin, stop] = patience(READ_PATIENCE_MS);
+  const [origin, stop] = originWithTimeout(READ_TIMEOUT_MS);
   try {
     await upstream.unary(KV.method.range, create(RangeRequestSchema, { key: KEY }), origin);
     return HEALTHY;
@@ -37,7 +37,7 @@ export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
   const health = await readHealth(self);
   if (health.health === "false") return health;
   const stream = self.duplex(Watch.method.watch);
-  const timer = after(WATCH_PATIENCE_MS, () => stream.cancel());
+  const timer = after(WATCH_TIMEOUT_MS, () => stream.cancel());
   try {
     stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key: KEY } } }));
     const first = await stream[Symbol.asyncIterator]().next();
@@ -54,9 +54,9 @@ export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
 const HEALTHY: Health = { health: "true", reason: "" };
 
 /** An origin that cancels its call after a while. */
-function patience(afterMs: number): readonly [Origin, () => void] {
-  const over = Promise.withResolvers<void>();
-  const timer = after(afterMs, over.resolve);
-  const origin: Origin = { metadata: () => undefined, onCancelled: (run) => void over.promise.then(run) };
+function originWithTimeout(timeoutMs: number): readonly [Origin, () => void] {
+  const timedOut = Promise.withResolvers<void>();
+  const timer = after(timeoutMs, timedOut.resolve);
+  const origin: Origin = { metadata: () => undefined, onCancelled: (run) => void timedOut.promise.then(run) };
   return [origin, () => timer.cancel()];
 }

@@ -24,7 +24,7 @@ export interface ProxyHttpSources {
 /** `/health` and `/metrics` of the cluster behind, `/proxy/health` and `/proxy/metrics` of the proxy, as etcd has them. */
 export function proxyHttp(sources: ProxyHttpSources) {
   return (request: IncomingMessage, response: ServerResponse): Promise<void> =>
-    answer(sources, request, response).catch((error: unknown) => {
+    route(sources, request, response).catch((error: unknown) => {
       sources.logger.warn("failed to serve an HTTP request", { url: request.url, error: String(error) });
       send(response, 500, TEXT, "Internal server error\n");
     });
@@ -32,26 +32,26 @@ export function proxyHttp(sources: ProxyHttpSources) {
 
 const TEXT = "text/plain; charset=utf-8";
 
-async function answer(sources: ProxyHttpSources, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function route(sources: ProxyHttpSources, request: IncomingMessage, response: ServerResponse): Promise<void> {
   switch ((request.url ?? "/").split("?", 1)[0] ?? "") {
     case "/health":
-      await answerHealth(sources, sources.health, request, response);
+      await serveHealth(sources, sources.health, request, response);
       return;
     case "/proxy/health":
-      await answerHealth(sources, sources.proxyHealth, request, response);
+      await serveHealth(sources, sources.proxyHealth, request, response);
       return;
     case "/metrics":
-      return answerMetrics(await sources.memberMetrics(), response);
+      return serveMetrics(await sources.memberMetrics(), response);
     case "/proxy/metrics":
-      return answerMetrics(await sources.proxyMetrics(), response);
+      return serveMetrics(await sources.proxyMetrics(), response);
     default:
       send(response, 404, TEXT, "404 page not found\n");
   }
 }
 
-async function answerHealth(
+async function serveHealth(
   { logger }: ProxyHttpSources,
-  ask: () => Promise<Health>,
+  checkHealth: () => Promise<Health>,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -60,14 +60,14 @@ async function answerHealth(
     send(response, 405, TEXT, "Method Not Allowed\n");
     return;
   }
-  const health = await ask();
+  const health = await checkHealth();
   const output = JSON.stringify(health);
   if (health.health === "true") return send(response, 200, TEXT, output);
   logger.warn("/health error", { output, "status-code": 503 });
   send(response, 503, TEXT, `${output}\n`);
 }
 
-function answerMetrics({ contentType, text }: MetricsText, response: ServerResponse): void {
+function serveMetrics({ contentType, text }: MetricsText, response: ServerResponse): void {
   send(response, 200, contentType, text);
 }
 

@@ -24,7 +24,7 @@ export interface RegisteredProxy {
 }
 
 /** What a registry works with, and who is registered in it. */
-export interface ProxyRegistryParts {
+export interface ProxyRegistryOptions {
   readonly leases: SessionLeases;
   readonly kv: UpstreamKv;
   readonly openWatch: OpenWatch;
@@ -40,13 +40,13 @@ export interface ProxyRegistryParts {
  * watches those of the others. It runs as long as the process.
  */
 export class ProxyRegistry {
-  readonly #parts: ProxyRegistryParts;
+  readonly #options: ProxyRegistryOptions;
   readonly #proxies = new Map<ByteString, RegisteredProxy>();
 
-  constructor(parts: ProxyRegistryParts) {
-    this.#parts = parts;
+  constructor(options: ProxyRegistryOptions) {
+    this.#options = options;
     void this.#stayRegistered();
-    void this.#follow();
+    void this.#watchGroup();
   }
 
   /** Those who are registered now, as far as is known. */
@@ -55,7 +55,7 @@ export class ProxyRegistry {
   }
 
   async #stayRegistered(): Promise<void> {
-    const { logger, self, ttlSeconds } = this.#parts;
+    const { logger, self, ttlSeconds } = this.#options;
     for (;;) {
       try {
         const leaseId = await this.#register();
@@ -71,22 +71,22 @@ export class ProxyRegistry {
   }
 
   async #register(): Promise<bigint> {
-    const { leases, kv, prefix, ttlSeconds, self } = this.#parts;
+    const { leases, kv, prefix, ttlSeconds, self } = this.#options;
     const { leaseId: lease } = await leases.grant(ttlSeconds);
-    const put = { key: utf8(`${prefix}/${self.address}`), value: utf8(recordOf(self)), lease };
+    const put = { key: utf8(`${prefix}/${self.address}`), value: utf8(encodeRecord(self)), lease };
     await kv.txn(create(TxnRequestSchema, { success: [{ request: { case: "requestPut", value: put } }] }), NO_ORIGIN);
     return lease;
   }
 
   /** Until the lease is gone. */
   async #keepAlive(leaseId: bigint): Promise<void> {
-    const { leases, ttlSeconds } = this.#parts;
+    const { leases, ttlSeconds } = this.#options;
     do await pause(renewalPeriodMs(ttlSeconds));
     while ((await leases.renew(leaseId)) > 0);
   }
 
-  async #follow(): Promise<void> {
-    const { kv, logger, prefix } = this.#parts;
+  async #watchGroup(): Promise<void> {
+    const { kv, logger, prefix } = this.#options;
     const key = utf8(`${prefix}/`);
     const rangeEnd = prefixEnd(key);
     for (;;) {
@@ -96,7 +96,7 @@ export class ProxyRegistry {
           NO_ORIGIN,
         );
         this.#proxies.clear();
-        for (const record of kvs) this.#take(record.key, record.value);
+        for (const record of kvs) this.#storeRecord(record.key, record.value);
         await this.#watch({ key, rangeEnd }, (header?.revision ?? 0n) + 1n);
         logger.warn("watch closed", { target: prefix });
       } catch (error) {
@@ -109,7 +109,7 @@ export class ProxyRegistry {
   /** Until the cluster cancels the watch. */
   #watch(keys: KeyInterval, from: bigint): Promise<void> {
     return new Promise((resolve) => {
-      const watch = watchFrom(this.#parts.openWatch, keys, { from, token: undefined }, (response) => {
+      const watch = watchFrom(this.#options.openWatch, keys, { from, token: undefined }, (response) => {
         this.#apply(response);
         if (!response.canceled) return;
         watch.close();
@@ -122,24 +122,24 @@ export class ProxyRegistry {
     for (const { type, kv } of events) {
       if (!kv) continue;
       if (type === EventType.DELETE) this.#proxies.delete(byteString(kv.key));
-      else this.#take(kv.key, kv.value);
+      else this.#storeRecord(kv.key, kv.value);
     }
   }
 
-  #take(key: Uint8Array, value: Uint8Array): void {
-    const proxy = proxyOf(new TextDecoder().decode(value));
+  #storeRecord(key: Uint8Array, value: Uint8Array): void {
+    const proxy = parseRecord(new TextDecoder().decode(value));
     if (proxy) this.#proxies.set(byteString(key), proxy);
-    else this.#parts.logger.warn("unmarshal endpoint update failed", { key: new TextDecoder().decode(key) });
+    else this.#options.logger.warn("unmarshal endpoint update failed", { key: new TextDecoder().decode(key) });
   }
 }
 
 /** What stands in the cluster for a proxy: etcd's naming record, with its name as JSON in JSON. */
-function recordOf({ name, address }: RegisteredProxy): string {
+function encodeRecord({ name, address }: RegisteredProxy): string {
   return JSON.stringify({ Op: 0, Addr: address, Metadata: JSON.stringify({ name }) });
 }
 
 /** Undefined: it is no such record. */
-function proxyOf(text: string): RegisteredProxy | undefined {
+function parseRecord(text: string): RegisteredProxy | undefined {
   try {
     const { Addr: address, Metadata: metadata } = JSON.parse(text) as { Addr?: unknown; Metadata?: unknown };
     if (typeof address !== "string") return undefined;

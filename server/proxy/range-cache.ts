@@ -11,15 +11,15 @@ const MAX_ENTRIES = 2048;
 interface Entry extends KeySpan {
   readonly response: RangeResponse;
   /** Read at a named revision: later changes do not touch it. */
-  readonly isFixed: boolean;
+  readonly hasFixedRevision: boolean;
 }
 
 /** A range that was asked of the cluster and whose answer may be kept; `forget` ends it in any case. */
 export interface PendingRange {
   /** Keeps the answer, unless a change of its keys has gone by meanwhile. */
-  keep(response: RangeResponse): void;
+  store(response: RangeResponse): void;
   /** There was no answer, or it is kept already. */
-  forget(): void;
+  discard(): void;
 }
 
 /**
@@ -43,7 +43,7 @@ export class RangeCache {
 
   /** Undefined: not known. Throws the fault compacted as the cluster would. */
   get(request: RangeRequest, caller: string): RangeResponse | undefined {
-    const id = idOf(request, caller);
+    const id = cacheKey(request, caller);
     if (request.revision > 0n && request.revision < this.#compactedRevision) {
       this.#entries.delete(id);
       throw new DomainError("compacted");
@@ -61,11 +61,11 @@ export class RangeCache {
     const pending = { ...spanOf(request), isStale: false };
     this.#pending.add(pending);
     return {
-      keep: (response) => {
+      store: (response) => {
         this.#pending.delete(pending);
         if (!pending.isStale) this.#add(request, caller, response);
       },
-      forget: () => {
+      discard: () => {
         this.#pending.delete(pending);
       },
     };
@@ -76,7 +76,7 @@ export class RangeCache {
     const changed = spanOf(keys);
     for (const pending of this.#pending) if (spansOverlap(pending, changed)) pending.isStale = true;
     for (const [id, entry] of this.#entries)
-      if (!entry.isFixed && spansOverlap(entry, changed)) this.#entries.delete(id);
+      if (!entry.hasFixedRevision && spansOverlap(entry, changed)) this.#entries.delete(id);
   }
 
   /** What is older than this revision is not answered any more. */
@@ -85,11 +85,11 @@ export class RangeCache {
   }
 
   #add(request: RangeRequest, caller: string, response: RangeResponse): void {
-    const isFixed = request.revision !== 0n;
-    if (isFixed && request.revision <= this.#compactedRevision) return;
-    const id = idOf(request, caller);
+    const hasFixedRevision = request.revision !== 0n;
+    if (hasFixedRevision && request.revision <= this.#compactedRevision) return;
+    const id = cacheKey(request, caller);
     this.#entries.delete(id);
-    this.#entries.set(id, { ...spanOf(request), response, isFixed });
+    this.#entries.set(id, { ...spanOf(request), response, hasFixedRevision });
     if (this.#entries.size <= this.#maxEntries) return;
     for (const oldest of this.#entries.keys()) {
       this.#entries.delete(oldest);
@@ -99,6 +99,6 @@ export class RangeCache {
 }
 
 /** What is read linearizably answers a serializable read as well. */
-function idOf(request: RangeRequest, caller: string): string {
+function cacheKey(request: RangeRequest, caller: string): string {
   return `${caller}\n${byteString(toBinary(RangeRequestSchema, { ...request, serializable: true }))}`;
 }

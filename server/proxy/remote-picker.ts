@@ -18,7 +18,7 @@ export class RemotePicker<R extends Remote> {
   readonly #remotes: readonly R[];
   readonly #random: Random;
   readonly #inactive = new Set<R>();
-  #turn = 0;
+  #nextIndex = 0;
 
   constructor(remotes: readonly R[], random: Random) {
     this.#remotes = remotes;
@@ -45,16 +45,16 @@ export class RemotePicker<R extends Remote> {
     const candidates = live.filter(({ priority }) => priority === best);
     const weighted = candidates.filter(({ weight }) => weight > 0);
     const unweighted = candidates.filter(({ weight }) => weight === 0);
-    if (weighted.length === 0) return this.#inTurn(unweighted);
-    if (unweighted.length > 0 && this.#random.below(UNWEIGHTED_ONE_IN) === 0) return this.#inTurn(unweighted);
-    return this.#byWeight(weighted);
+    if (weighted.length === 0) return this.#pickRoundRobin(unweighted);
+    if (unweighted.length > 0 && this.#random.below(UNWEIGHTED_ONE_IN) === 0) return this.#pickRoundRobin(unweighted);
+    return this.#pickByWeight(weighted);
   }
 
-  #inTurn(remotes: readonly R[]): R | undefined {
-    return remotes[this.#turn++ % remotes.length];
+  #pickRoundRobin(remotes: readonly R[]): R | undefined {
+    return remotes[this.#nextIndex++ % remotes.length];
   }
 
-  #byWeight(remotes: readonly R[]): R | undefined {
+  #pickByWeight(remotes: readonly R[]): R | undefined {
     let left = this.#random.below(remotes.reduce((sum, { weight }) => sum + weight, 0));
     return remotes.find(({ weight }) => (left -= weight) < 0);
   }

@@ -16,14 +16,14 @@ export class RevisionOrder {
   }
 
   async read<Response extends { readonly header?: { readonly revision: bigint } | undefined }>(
-    ask: () => Promise<Response>,
+    send: () => Promise<Response>,
   ): Promise<Response> {
     // Others may move it on while this read is on its way; it is measured by what was known when it began.
-    const least = this.#revision;
+    const minRevision = this.#revision;
     for (let attempt = 0; attempt <= MAX_ROUNDS * this.#endpointCount(); attempt++) {
-      const response = await ask();
+      const response = await send();
       const revision = response.header?.revision ?? 0n;
-      if (revision < least) continue;
+      if (revision < minRevision) continue;
       if (revision > this.#revision) this.#revision = revision;
       return response;
     }

@@ -4,7 +4,7 @@ import type { Logger } from "../ports/logger.ts";
 import type { Remote } from "./remote-picker.ts";
 
 /** How long an endpoint may take to show its certificate. */
-const HANDSHAKE_PATIENCE_MS = 5000;
+const HANDSHAKE_TIMEOUT_MS = 5000;
 
 /** An endpoint that DNS names, as a URL, and what its record says. */
 export interface DiscoveredEndpoint extends Remote {
@@ -37,8 +37,8 @@ export async function discoverEndpoints(options: SrvDiscovery): Promise<readonly
   logger.info("discovered cluster from SRV", fields);
   if (isInsecure) return found;
   logger.info("validating discovered SRV endpoints", fields);
-  const refusals = await Promise.all(found.map((endpoint) => refusalOf(endpoint, options)));
-  const validated = found.filter((_, at) => refusals[at] === undefined);
+  const refusals = await Promise.all(found.map((endpoint) => validateEndpoint(endpoint, options)));
+  const validated = found.filter((_, index) => refusals[index] === undefined);
   const endpoints = validated.map(({ url }) => url);
   const problems = refusals.filter((refusal) => refusal !== undefined);
   if (problems.length === 0) {
@@ -54,9 +54,9 @@ async function lookUp(
   service: string,
   scheme: "http" | "https",
 ): Promise<readonly DiscoveredEndpoint[] | Error> {
-  const named = serviceName === "" ? service : `${service}-${serviceName}`;
+  const fullName = serviceName === "" ? service : `${service}-${serviceName}`;
   try {
-    const records = await lookup(`_${named}._tcp.${domain}`);
+    const records = await lookup(`_${fullName}._tcp.${domain}`);
     const inOrder = records.toSorted((a, b) => a.priority - b.priority || b.weight - a.weight);
     return inOrder.map(({ name, port, priority, weight }) => {
       const url = `${scheme}://${name}:${String(port)}`;
@@ -68,7 +68,10 @@ async function lookUp(
 }
 
 /** Why an endpoint is not used; undefined: it has shown a certificate for the domain. */
-function refusalOf({ url, host, port }: DiscoveredEndpoint, { domain, ca }: SrvDiscovery): Promise<string | undefined> {
+function validateEndpoint(
+  { url, host, port }: DiscoveredEndpoint,
+  { domain, ca }: SrvDiscovery,
+): Promise<string | undefined> {
   if (!url.startsWith("https:")) return Promise.resolve(`"${url}" is insecure`);
   return new Promise((resolve) => {
     const socket = connect({ host, port, servername: domain, ...(ca && { ca: Buffer.from(ca) }) });
@@ -76,7 +79,7 @@ function refusalOf({ url, host, port }: DiscoveredEndpoint, { domain, ca }: SrvD
       socket.destroy();
       resolve(refusal);
     };
-    socket.setTimeout(HANDSHAKE_PATIENCE_MS, () => end(`"${url}" failed to dial (timeout)`));
+    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => end(`"${url}" failed to dial (timeout)`));
     socket.once("error", (error) => end(`"${url}" failed to dial (${error.message})`));
     socket.once("secureConnect", () => end(undefined));
   });

@@ -54,7 +54,7 @@ export class TcpGateway {
     const { logger, clock, remotes } = this.#options;
     logger.info("ready to proxy client requests", { endpoints: remotes.map(addressOf) });
     clock.every(this.#retryDelayMs, () => {
-      for (const remote of this.#picker.inactive) void this.#tryAgain(remote);
+      for (const remote of this.#picker.inactive) void this.#tryReactivate(remote);
     });
     const address = this.#server.address();
     return typeof address === "object" && address !== null ? address.port : target.port;
@@ -71,7 +71,7 @@ export class TcpGateway {
       client.destroy();
       return;
     }
-    join(client, member);
+    pipeBothWays(client, member);
   }
 
   /** Undefined: there is nobody who takes a connection. */
@@ -81,24 +81,24 @@ export class TcpGateway {
         return await dial(remote);
       } catch (error) {
         this.#picker.deactivate(remote);
-        this.#options.logger.warn("deactivated endpoint", this.#fields(remote, error));
+        this.#options.logger.warn("deactivated endpoint", this.#logFields(remote, error));
       }
     }
     return undefined;
   }
 
-  async #tryAgain(remote: Remote): Promise<void> {
+  async #tryReactivate(remote: Remote): Promise<void> {
     const { logger } = this.#options;
     try {
       (await dial(remote)).destroy();
       this.#picker.activate(remote);
       logger.info("activated", { address: addressOf(remote) });
     } catch (error) {
-      logger.warn("failed to activate endpoint (stay inactive for another interval)", this.#fields(remote, error));
+      logger.warn("failed to activate endpoint (stay inactive for another interval)", this.#logFields(remote, error));
     }
   }
 
-  #fields(remote: Remote, error: unknown): Readonly<Record<string, unknown>> {
+  #logFields(remote: Remote, error: unknown): Readonly<Record<string, unknown>> {
     const reason = messageOf(error);
     return { address: addressOf(remote), interval: `${String(this.#retryDelayMs / 1000)}s`, error: reason };
   }
@@ -121,7 +121,7 @@ function dial({ host, port }: Remote): Promise<Socket> {
 }
 
 /** Until one of them breaks or both have ended. */
-function join(client: Socket, member: Socket): void {
+function pipeBothWays(client: Socket, member: Socket): void {
   for (const [from, to] of [
     [client, member],
     [member, client],

@@ -46,10 +46,10 @@ export class UpstreamChannel {
       return;
     }
     const name = hostOf(target);
-    const askedFor = isIP(name) === 0 ? name : NO_SERVER_NAME;
-    this.grpc = new GrpcClient(target, secure(settings.tls ?? {}, name), {
+    const serverName = isIP(name) === 0 ? name : NO_SERVER_NAME;
+    this.grpc = new GrpcClient(target, tlsCredentials(settings.tls ?? {}, name), {
       ...options,
-      "grpc.ssl_target_name_override": askedFor,
+      "grpc.ssl_target_name_override": serverName,
     });
   }
 
@@ -59,7 +59,7 @@ export class UpstreamChannel {
   }
 
   /** Whether it is known that nobody answers now. */
-  get isRefused(): boolean {
+  get isUnreachable(): boolean {
     return this.#state() === connectivityState.TRANSIENT_FAILURE;
   }
 
@@ -108,10 +108,10 @@ function hostOf(target: string): string {
 }
 
 /** `name` is what the certificate is checked for, an address too; grpc-js would check the name that it asks for. */
-function secure({ ca, cert, key, isUnverified = false }: UpstreamTls, name: string): ChannelCredentials {
+function tlsCredentials({ ca, cert, key, isUnverified = false }: UpstreamTls, name: string): ChannelCredentials {
   return credentials.createSsl(pem(ca), pem(key), pem(cert), {
     rejectUnauthorized: !isUnverified,
-    checkServerIdentity: (_askedFor: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
+    checkServerIdentity: (_serverName: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
       isUnverified ? undefined : checkServerIdentity(name, certificate),
   });
 }

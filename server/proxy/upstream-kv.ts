@@ -34,9 +34,9 @@ export function upstreamKv(
   const { range, put, deleteRange, txn, compact } = KV.method;
   return {
     async range(request, origin) {
-      const inside = namespace?.range(request) ?? request;
-      const ask = (): Promise<RangeResponse> => upstream.unary(range, inside, origin);
-      const response = await (order?.read(ask) ?? ask());
+      const prefixed = namespace?.range(request) ?? request;
+      const send = (): Promise<RangeResponse> => upstream.unary(range, prefixed, origin);
+      const response = await (order?.read(send) ?? send());
       return namespace?.stripRange(response) ?? response;
     },
     async put(request, origin) {
@@ -48,9 +48,9 @@ export function upstreamKv(
       return namespace?.stripDeleteRange(response) ?? response;
     },
     async txn(request, origin) {
-      const inside = namespace?.txn(request) ?? request;
-      const ask = (): Promise<TxnResponse> => upstream.unary(txn, inside, origin);
-      const response = await (order && isReading(request) ? order.read(ask) : ask());
+      const prefixed = namespace?.txn(request) ?? request;
+      const send = (): Promise<TxnResponse> => upstream.unary(txn, prefixed, origin);
+      const response = await (order && isReadOnly(request) ? order.read(send) : send());
       return namespace?.stripTxn(response) ?? response;
     },
     compact: (request, origin) => upstream.unary(compact, request, origin),
@@ -58,6 +58,6 @@ export function upstreamKv(
 }
 
 /** A transaction that changes something must not be asked twice. */
-function isReading(request: TxnRequest): boolean {
+function isReadOnly(request: TxnRequest): boolean {
   return changedByTxn(request).length === 0;
 }

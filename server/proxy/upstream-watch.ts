@@ -54,10 +54,10 @@ class UpstreamWatch implements WatchSource {
     await Promise.resolve();
     while (!this.#isClosed) {
       try {
-        await this.#once(keys);
+        await this.#watchOnce(keys);
       } catch (error) {
         if (this.#isClosed) return;
-        if (!isPassing(error)) {
+        if (!isTransient(error)) {
           this.#fail(error);
           return;
         }
@@ -67,15 +67,15 @@ class UpstreamWatch implements WatchSource {
   }
 
   /** Until the stream ends or the cluster cancels the watch. */
-  async #once({ key, rangeEnd }: KeyInterval): Promise<void> {
+  async #watchOnce({ key, rangeEnd }: KeyInterval): Promise<void> {
     if (this.#isClosed) return;
     const stream = this.#upstream.duplex(Watch.method.watch, this.#origin);
     this.#cancel = () => {
       stream.cancel();
     };
     const startRevision = this.#sink.nextRevision;
-    const wishes = { key, rangeEnd, startRevision, progressNotify: true, prevKv: true };
-    stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: wishes } }));
+    const createRequest = { key, rangeEnd, startRevision, progressNotify: true, prevKv: true };
+    stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: createRequest } }));
     for await (const response of stream) {
       if (this.#isClosed) return;
       this.#deliver(response);
@@ -97,6 +97,6 @@ class UpstreamWatch implements WatchSource {
 }
 
 /** Whether another try may help: the member went away, or has no leader. */
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof RpcError && (error.code === Code.UNAVAILABLE || error.code === Code.INTERNAL);
 }

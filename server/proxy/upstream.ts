@@ -1,8 +1,8 @@
 import type { DescMessage, DescMethod, MessageShape } from "@bufbuild/protobuf";
 import { Metadata } from "@grpc/grpc-js";
 import { must } from "../base/assert.ts";
-import { callResponses, rpcError } from "../client/call-responses.ts";
-import { codecOf, type Codec } from "../client/calls.ts";
+import { callResponses, toRpcError } from "../client/call-responses.ts";
+import { methodCodec, type Codec } from "../client/calls.ts";
 import { mayRetry } from "../client/retry.ts";
 import type { CallContext } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -30,13 +30,13 @@ export type Method<Kind extends DescMethod["methodKind"], I extends DescMessage,
 };
 
 /** Metadata of a caller that the cluster has to see: who it is, and whether it wants an answer without a leader. */
-const PASSED_ON = ["token", "authorization", "hasleader"] as const;
+const FORWARDED_METADATA = ["token", "authorization", "hasleader"] as const;
 /** etcd's client gives up after so many attempts. */
 const MAX_ATTEMPTS = 100;
 /** Pause after each endpoint has been asked once (etcd's backoffWaitBetween). */
 const ROUND_PAUSE_MS = 25;
 /** How long the first connection to any of several endpoints is waited for, and how often that is looked at. */
-const CONNECT_PATIENCE_MS = 1000;
+const CONNECT_TIMEOUT_MS = 1000;
 const CONNECT_POLL_MS = 20;
 
 /** A caller of its own: nobody's credentials, no end before the answer. */
@@ -51,7 +51,7 @@ export function originWith(metadata: Readonly<Record<string, string | undefined>
 export class Upstream {
   readonly #settings: ChannelSettings;
   #channels: readonly UpstreamChannel[];
-  #turn = 0;
+  #nextIndex = 0;
 
   constructor(endpoints: readonly string[], settings: ChannelSettings) {
     this.#settings = settings;
@@ -65,10 +65,12 @@ export class Upstream {
 
   /** From now on these are asked; calls under way at others end as they would have. */
   replaceEndpoints(endpoints: readonly string[]): void {
-    const known = new Map(this.#channels.map((channel) => [channel.endpoint, channel]));
-    this.#channels = endpoints.map((endpoint) => known.get(endpoint) ?? new UpstreamChannel(endpoint, this.#settings));
-    const kept = new Set(this.#channels);
-    for (const channel of known.values()) if (!kept.has(channel)) channel.close();
+    const previous = new Map(this.#channels.map((channel) => [channel.endpoint, channel]));
+    this.#channels = endpoints.map(
+      (endpoint) => previous.get(endpoint) ?? new UpstreamChannel(endpoint, this.#settings),
+    );
+    const retained = new Set(this.#channels);
+    for (const channel of previous.values()) if (!retained.has(channel)) channel.close();
   }
 
   /** Asks until there is an answer: a read of any endpoint in turn, a change only as long as it was never sent. */
@@ -77,17 +79,17 @@ export class Upstream {
     request: MessageShape<I>,
     origin: Origin = NO_ORIGIN,
   ): Promise<MessageShape<O>> {
-    const codec = codecOf(method);
-    const cancellation = cancellationOf(origin);
+    const codec = methodCodec(method);
+    const cancellation = trackCancellation(origin);
     for (let attempt = 1; ; attempt++) {
       const channel = await this.#pick();
       try {
-        return await callOnce(channel, codec, request, metadataOf(origin), cancellation);
+        return await callOnce(channel, codec, request, forwardedMetadata(origin), cancellation);
       } catch (error) {
         if (!(error instanceof RpcError) || attempt >= MAX_ATTEMPTS || cancellation.isCancelled) throw error;
-        const isEachAsked = attempt >= this.#channels.length;
+        const hasTriedAllEndpoints = attempt >= this.#channels.length;
         // The deadline is the caller's, or the cluster's own: more time is not to be had.
-        if (error.code === Code.DEADLINE_EXCEEDED || !mayRetry(codec.path, error, isEachAsked)) throw error;
+        if (error.code === Code.DEADLINE_EXCEEDED || !mayRetry(codec.path, error, hasTriedAllEndpoints)) throw error;
         if (attempt % this.#channels.length === 0) await pause(ROUND_PAUSE_MS);
       }
     }
@@ -99,8 +101,8 @@ export class Upstream {
     request: MessageShape<I>,
     origin: Origin = NO_ORIGIN,
   ): UpstreamResponses<MessageShape<O>> {
-    const { path, encode, decode } = codecOf(method);
-    const call = this.#next().grpc.makeServerStreamRequest(path, encode, decode, request, metadataOf(origin));
+    const { path, encode, decode } = methodCodec(method);
+    const call = this.#next().grpc.makeServerStreamRequest(path, encode, decode, request, forwardedMetadata(origin));
     origin.onCancelled(() => {
       call.cancel();
     });
@@ -112,8 +114,8 @@ export class Upstream {
     method: Method<"bidi_streaming", I, O>,
     origin: Origin = NO_ORIGIN,
   ): UpstreamStream<MessageShape<I>, MessageShape<O>> {
-    const { path, encode, decode } = codecOf(method);
-    const call = this.#next().grpc.makeBidiStreamRequest(path, encode, decode, metadataOf(origin));
+    const { path, encode, decode } = methodCodec(method);
+    const call = this.#next().grpc.makeBidiStreamRequest(path, encode, decode, forwardedMetadata(origin));
     return {
       send: (request) => {
         call.write(request);
@@ -129,9 +131,10 @@ export class Upstream {
 
   /** With several endpoints, one that is connected is waited for a while: another may never answer. */
   async #pick(): Promise<UpstreamChannel> {
-    const deadline = performance.now() + CONNECT_PATIENCE_MS;
+    const deadline = performance.now() + CONNECT_TIMEOUT_MS;
     while (this.#channels.length > 1 && performance.now() < deadline) {
-      if (this.#channels.some(({ isReady }) => isReady) || this.#channels.every(({ isRefused }) => isRefused)) break;
+      if (this.#channels.some(({ isReady }) => isReady) || this.#channels.every(({ isUnreachable }) => isUnreachable))
+        break;
       await pause(CONNECT_POLL_MS);
     }
     return this.#next();
@@ -139,9 +142,9 @@ export class Upstream {
 
   #next(): UpstreamChannel {
     const count = this.#channels.length;
-    const inTurn = this.#channels.map((_, at) => must(this.#channels[(this.#turn + at) % count]));
-    const channel = inTurn.find(({ isReady }) => isReady) ?? must(inTurn[0], "there is an endpoint");
-    this.#turn = (this.#channels.indexOf(channel) + 1) % count;
+    const rotated = this.#channels.map((_, offset) => must(this.#channels[(this.#nextIndex + offset) % count]));
+    const channel = rotated.find(({ isReady }) => isReady) ?? must(rotated[0], "there is an endpoint");
+    this.#nextIndex = (this.#channels.indexOf(channel) + 1) % count;
     return channel;
   }
 }
@@ -152,7 +155,7 @@ interface Cancellation {
   cancel: () => void;
 }
 
-function cancellationOf(origin: Origin): Cancellation {
+function trackCancellation(origin: Origin): Cancellation {
   const cancellation: Cancellation = { isCancelled: false, cancel: () => undefined };
   origin.onCancelled(() => {
     cancellation.isCancelled = true;
@@ -170,7 +173,7 @@ function callOnce<I extends DescMessage, O extends DescMessage>(
 ): Promise<MessageShape<O>> {
   return new Promise((resolve, reject) => {
     const call = grpc.makeUnaryRequest(path, encode, decode, request, metadata, (error, response) => {
-      if (error) reject(rpcError(error));
+      if (error) reject(toRpcError(error));
       else resolve(response as MessageShape<O>);
     });
     cancellation.cancel = () => {
@@ -181,11 +184,11 @@ function callOnce<I extends DescMessage, O extends DescMessage>(
   });
 }
 
-function metadataOf(origin: Origin): Metadata {
-  const passed = new Metadata();
-  for (const key of PASSED_ON) {
+function forwardedMetadata(origin: Origin): Metadata {
+  const forwarded = new Metadata();
+  for (const key of FORWARDED_METADATA) {
     const value = origin.metadata(key);
-    if (value !== undefined) passed.set(key, value);
+    if (value !== undefined) forwarded.set(key, value);
   }
-  return passed;
+  return forwarded;
 }

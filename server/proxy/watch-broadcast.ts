@@ -15,7 +15,7 @@ export class WatchBroadcast {
   readonly token: string | undefined;
   readonly #source: WatchSource;
   #nextRevision: bigint;
-  #responses = 0;
+  #responseCount = 0;
   #lastHeader: ResponseHeader | undefined;
 
   constructor(first: WatchReceiver, token: string | undefined, open: (broadcast: WatchBroadcast) => WatchSource) {
@@ -31,19 +31,19 @@ export class WatchBroadcast {
   }
 
   get hasBegun(): boolean {
-    return this.#responses > 0;
+    return this.#responseCount > 0;
   }
 
   /** Hands a response of the cluster to all. */
   deliver(response: WatchResponse): void {
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
-    this.#responses++;
+    this.#responseCount++;
     this.#lastHeader = response.header ?? this.#lastHeader;
     for (const receiver of this.receivers) receiver.receive(response);
   }
 
   /** Takes a new watcher in, if everything that it wants to see is still to come. */
-  admit(receiver: WatchReceiver, created: (header: ResponseHeader | undefined) => WatchResponse): boolean {
+  admit(receiver: WatchReceiver, createdResponse: (header: ResponseHeader | undefined) => WatchResponse): boolean {
     const { nextRevision } = receiver;
     // Whatever comes next is too late for whoever names a revision.
     const isFromNowOn = this.#nextRevision === FROM_NOW_ON;
@@ -51,7 +51,7 @@ export class WatchBroadcast {
     if (isTooLate) return false;
     this.receivers.add(receiver);
     // The cluster has said "created" already; whoever comes later hears it from here.
-    if (this.hasBegun) receiver.receive(created(this.#lastHeader));
+    if (this.hasBegun) receiver.receive(createdResponse(this.#lastHeader));
     return true;
   }
 

@@ -15,7 +15,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 import { byteString } from "../base/byte-string.ts";
 import { Fifo } from "../base/fifo.ts";
 import { IdMap } from "../base/id-map.ts";
-import { isToTheEnd } from "./key-namespace.ts";
+import { isOpenEnded } from "./key-namespace.ts";
 import type { LeaderWatch } from "./leader-watch.ts";
 import { originWith } from "./upstream.ts";
 import type { UpstreamKv } from "./upstream-kv.ts";
@@ -27,10 +27,10 @@ const MAX_QUEUED_RESPONSES = 8192;
 /** The same for the messages of the cluster that their events are views on. */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /** The id in answers that belong to no watcher. */
-const NO_WATCH = -1n;
+const NO_WATCH_ID = -1n;
 
 /** What the Watch service of a proxy works with. */
-export interface WatchProxyParts {
+export interface WatchProxyDependencies {
   readonly ranges: WatchRanges;
   /** Says whether a client may watch what it asks for: a shared watch was asked for by somebody else. */
   readonly kv: UpstreamKv;
@@ -39,11 +39,11 @@ export interface WatchProxyParts {
 }
 
 /** The Watch service over shared watches of the cluster. */
-export function watchProxy(parts: WatchProxyParts): Implementation<typeof Watch> {
+export function watchProxy(dependencies: WatchProxyDependencies): Implementation<typeof Watch> {
   return {
     async watch(call) {
-      const stream = new ProxyWatchStream(parts, call);
-      const guard = parts.leader.guard(call);
+      const stream = new ProxyWatchStream(dependencies, call);
+      const guard = dependencies.leader.guard(call);
       try {
         await Promise.race([stream.serve(), stream.ended, ...(guard ? [guard.lost] : [])]);
       } finally {
@@ -60,20 +60,20 @@ type Call = StreamCall<WatchRequest, WatchResponse>;
 class ProxyWatchStream {
   /** Resolves when the client is gone; rejects if it has to go. */
   readonly ended: Promise<void>;
-  readonly #parts: WatchProxyParts;
+  readonly #dependencies: WatchProxyDependencies;
   readonly #call: Call;
   #receivers = new IdMap<WatchReceiver>();
   readonly #settle: PromiseWithResolvers<void>;
   readonly #queue = new Fifo<{ readonly response: WatchResponse; readonly bytes: number }>();
   #queuedBytes = 0;
   /** Many watchers of a stream may get a part of the same message, which counts once. */
-  readonly #counted = new WeakSet<ArrayBufferLike>();
+  readonly #countedBuffers = new WeakSet<ArrayBufferLike>();
   #isSending = false;
   #isClosed = false;
   #nextId = 0n;
 
-  constructor(parts: WatchProxyParts, call: Call) {
-    this.#parts = parts;
+  constructor(dependencies: WatchProxyDependencies, call: Call) {
+    this.#dependencies = dependencies;
     this.#call = call;
     this.#settle = Promise.withResolvers<void>();
     this.ended = this.#settle.promise;
@@ -96,7 +96,7 @@ class ProxyWatchStream {
           break;
         case "progressRequest":
         case undefined:
-          this.#parts.logger.error("not supported request type by gRPC proxy", {
+          this.#dependencies.logger.error("not supported request type by gRPC proxy", {
             request: requestUnion.case ?? "unknown",
           });
           break;
@@ -107,47 +107,47 @@ class ProxyWatchStream {
 
   close(): void {
     this.#isClosed = true;
-    for (const receiver of this.#receivers.values()) this.#parts.ranges.remove(receiver);
+    for (const receiver of this.#receivers.values()) this.#dependencies.ranges.remove(receiver);
     this.#receivers = new IdMap();
     this.#queue.clear();
   }
 
   async #create(request: WatchCreateRequest): Promise<void> {
-    const refusal = this.#malformed(request) ?? (await this.#denial(request));
+    const refusal = this.#validateRequest(request) ?? (await this.#checkPermission(request));
     if (this.#isClosed) return;
     if (refusal !== undefined) {
       const header = create(ResponseHeaderSchema);
-      this.#push({ header, watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal });
+      this.#push({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason: refusal });
       return;
     }
-    const id = request.watchId === 0n ? this.#freeId() : request.watchId;
-    const wishes = {
+    const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
+    const options = {
       startRevision: request.startRevision,
-      wantsProgress: request.progressNotify,
-      wantsPrevious: request.prevKv,
+      progressNotify: request.progressNotify,
+      includePrevKv: request.prevKv,
       noPut: request.filters.includes(FilterType.NOPUT),
       noDelete: request.filters.includes(FilterType.NODELETE),
     };
-    const receiver = new WatchReceiver(wishes, (news) => {
-      if (news.canceled) this.#receivers.delete(id);
-      this.#push({ ...news, watchId: id });
+    const receiver = new WatchReceiver(options, (notification) => {
+      if (notification.canceled) this.#receivers.delete(id);
+      this.#push({ ...notification, watchId: id });
     });
     this.#receivers.set(id, receiver);
-    this.#parts.ranges.add(request, receiver, this.#call.metadata("token"));
+    this.#dependencies.ranges.add(request, receiver, this.#call.metadata("token"));
   }
 
   #cancel(id: bigint): void {
     const receiver = this.#receivers.get(id);
     if (!receiver) return;
     this.#receivers.delete(id);
-    this.#parts.ranges.remove(receiver);
+    this.#dependencies.ranges.remove(receiver);
     const header = receiver.lastHeader ?? create(ResponseHeaderSchema);
     this.#push({ header, watchId: id, canceled: true });
   }
 
-  #malformed({ key, rangeEnd, startRevision, watchId }: WatchCreateRequest): string | undefined {
+  #validateRequest({ key, rangeEnd, startRevision, watchId }: WatchCreateRequest): string | undefined {
     if (startRevision < 0n) return "etcdserver: mvcc: required revision has been compacted";
-    const isEmpty = rangeEnd.length > 0 && !isToTheEnd(rangeEnd) && byteString(rangeEnd) <= byteString(key);
+    const isEmpty = rangeEnd.length > 0 && !isOpenEnded(rangeEnd) && byteString(rangeEnd) <= byteString(key);
     if (isEmpty) return "mvcc: watcher range is empty";
     if (watchId !== 0n && this.#receivers.has(watchId)) {
       return "mvcc: duplicate watch ID provided on the WatchStream";
@@ -156,14 +156,17 @@ class ProxyWatchStream {
   }
 
   /** The cluster's own words on a read of the same keys; undefined: it is permitted. */
-  async #denial({ key, rangeEnd }: WatchCreateRequest): Promise<string | undefined> {
+  async #checkPermission({ key, rangeEnd }: WatchCreateRequest): Promise<string | undefined> {
     // No key means all of them to a watch, and nothing to a read.
     const keys = key.length === 0 ? { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } : { key, rangeEnd };
-    const question = create(RangeRequestSchema, { ...keys, serializable: true, countOnly: true, limit: 1n });
+    const rangeRequest = create(RangeRequestSchema, { ...keys, serializable: true, countOnly: true, limit: 1n });
     try {
       // Not for the stream's call itself, which may ask for any number of watches.
       const token = this.#call.metadata("token");
-      await this.#parts.kv.range(question, originWith({ token, authorization: this.#call.metadata("authorization") }));
+      await this.#dependencies.kv.range(
+        rangeRequest,
+        originWith({ token, authorization: this.#call.metadata("authorization") }),
+      );
       return undefined;
     } catch (error) {
       if (error instanceof RpcError) return error.message;
@@ -171,7 +174,7 @@ class ProxyWatchStream {
     }
   }
 
-  #freeId(): bigint {
+  #allocateId(): bigint {
     while (this.#receivers.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
@@ -180,11 +183,11 @@ class ProxyWatchStream {
     if (this.#isClosed) return;
     const response = create(WatchResponseSchema, fields);
     const isFull = this.#queue.length >= MAX_QUEUED_RESPONSES || this.#queuedBytes > MAX_QUEUED_BYTES;
-    const bytes = this.#newBytesIn(response);
+    const bytes = this.#countNewBytes(response);
     this.#queue.push({ response, bytes });
     this.#queuedBytes += bytes;
     if (isFull) {
-      this.#parts.logger.error("closed a watch stream because its client does not read its responses", {
+      this.#dependencies.logger.error("closed a watch stream because its client does not read its responses", {
         queued: this.#queue.length,
       });
       this.#settle.reject(new RpcError(Code.UNAVAILABLE, "grpc proxy: the client does not read its watch responses"));
@@ -193,12 +196,12 @@ class ProxyWatchStream {
     if (!this.#isSending) void this.#send().catch((error: unknown) => this.#settle.reject(error));
   }
 
-  #newBytesIn({ events }: WatchResponse): number {
+  #countNewBytes({ events }: WatchResponse): number {
     let bytes = 0;
     for (const { kv } of events) {
       const buffer = kv?.key.buffer;
-      if (!buffer || this.#counted.has(buffer)) continue;
-      this.#counted.add(buffer);
+      if (!buffer || this.#countedBuffers.has(buffer)) continue;
+      this.#countedBuffers.add(buffer);
       bytes += buffer.byteLength;
     }
     return bytes;

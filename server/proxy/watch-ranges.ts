@@ -20,7 +20,7 @@ export interface WatchSink {
 /** Begins a watch of the cluster; `token` is that of the client who asked first. */
 export type OpenWatch = (keys: KeyInterval, token: string | undefined, sink: WatchSink) => WatchSource;
 
-interface Place {
+interface Subscription {
   readonly range: string;
   readonly keys: KeyInterval;
   readonly token: string | undefined;
@@ -31,7 +31,7 @@ interface Place {
 export class WatchRanges {
   readonly #open: OpenWatch;
   readonly #broadcasts = new LargeMap<Set<WatchBroadcast>>();
-  readonly #places = new Map<WatchReceiver, Place>();
+  readonly #subscriptions = new Map<WatchReceiver, Subscription>();
   #sharedEvents = 0;
 
   constructor(open: OpenWatch) {
@@ -40,9 +40,9 @@ export class WatchRanges {
 
   /** Watchers that need no watch of the cluster of their own. */
   get coalescedWatchers(): number {
-    let own = 0;
-    for (const broadcasts of this.#broadcasts.values()) own += broadcasts.size;
-    return this.#places.size - own;
+    let upstreamCount = 0;
+    for (const broadcasts of this.#broadcasts.values()) upstreamCount += broadcasts.size;
+    return this.#subscriptions.size - upstreamCount;
   }
 
   /** Responses that were handed out without having come from the cluster once more. */
@@ -55,11 +55,11 @@ export class WatchRanges {
     const broadcasts = this.#broadcasts.get(range) ?? new Set<WatchBroadcast>();
     this.#broadcasts.set(range, broadcasts);
     for (const broadcast of broadcasts) {
-      if (!broadcast.admit(receiver, createdOf)) continue;
-      this.#places.set(receiver, { range, keys, token, broadcast });
+      if (!broadcast.admit(receiver, createdResponse)) continue;
+      this.#subscriptions.set(receiver, { range, keys, token, broadcast });
       return;
     }
-    const fresh = new WatchBroadcast(receiver, token, (broadcast) =>
+    const newBroadcast = new WatchBroadcast(receiver, token, (broadcast) =>
       this.#open(keys, token, {
         get nextRevision() {
           return broadcast.nextRevision;
@@ -69,53 +69,54 @@ export class WatchRanges {
         },
       }),
     );
-    broadcasts.add(fresh);
-    this.#places.set(receiver, { range, keys, token, broadcast: fresh });
+    broadcasts.add(newBroadcast);
+    this.#subscriptions.set(receiver, { range, keys, token, broadcast: newBroadcast });
   }
 
   /** A watcher leaves; whoever is not here is passed over. */
   remove(receiver: WatchReceiver): void {
-    const place = this.#places.get(receiver);
-    if (!place) return;
-    this.#places.delete(receiver);
-    place.broadcast.receivers.delete(receiver);
-    if (place.broadcast.receivers.size === 0) this.#end(place.range, place.broadcast);
+    const subscription = this.#subscriptions.get(receiver);
+    if (!subscription) return;
+    this.#subscriptions.delete(receiver);
+    subscription.broadcast.receivers.delete(receiver);
+    if (subscription.broadcast.receivers.size === 0) this.#end(subscription.range, subscription.broadcast);
   }
 
   #deliver(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     this.#sharedEvents += Math.max(0, broadcast.receivers.size - 1);
     if (response.canceled) return this.#cancel(range, broadcast, response);
     broadcast.deliver(response);
-    this.#join(range, broadcast);
+    this.#coalesce(range, broadcast);
   }
 
   /** The cluster has ended a watch. Those go on elsewhere who are not meant: they are beyond the compaction, or have another token. */
   #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     const { compactRevision } = response;
-    const spared = new Map<WatchReceiver, Place>();
+    const unaffected = new Map<WatchReceiver, Subscription>();
     for (const receiver of broadcast.receivers) {
-      const place = must(this.#places.get(receiver));
-      const isBeyond = receiver.nextRevision >= compactRevision && receiver.nextRevision > broadcast.nextRevision;
-      if (compactRevision > 0n ? isBeyond : place.token !== broadcast.token) {
-        spared.set(receiver, place);
+      const subscription = must(this.#subscriptions.get(receiver));
+      const isPastCompaction =
+        receiver.nextRevision >= compactRevision && receiver.nextRevision > broadcast.nextRevision;
+      if (compactRevision > 0n ? isPastCompaction : subscription.token !== broadcast.token) {
+        unaffected.set(receiver, subscription);
         broadcast.receivers.delete(receiver);
       }
       // Nobody is in it any more when they hear of it.
-      this.#places.delete(receiver);
+      this.#subscriptions.delete(receiver);
     }
     this.#end(range, broadcast);
-    for (const [receiver, { keys, token }] of spared) this.add(keys, receiver, token);
+    for (const [receiver, { keys, token }] of unaffected) this.add(keys, receiver, token);
     broadcast.deliver(response);
   }
 
   /** Moves the watchers of a broadcast to another one that is just as far, and ends it. */
-  #join(range: string, broadcast: WatchBroadcast): void {
+  #coalesce(range: string, broadcast: WatchBroadcast): void {
     const { size } = broadcast.receivers;
     if (size === 0 || size >= MAX_MOVED_RECEIVERS) return;
     for (const other of must(this.#broadcasts.get(range))) {
       const moved = [...broadcast.receivers];
       if (other === broadcast || !other.absorb(broadcast)) continue;
-      for (const receiver of moved) must(this.#places.get(receiver)).broadcast = other;
+      for (const receiver of moved) must(this.#subscriptions.get(receiver)).broadcast = other;
       this.#end(range, broadcast);
       return;
     }
@@ -129,6 +130,6 @@ export class WatchRanges {
   }
 }
 
-function createdOf(header: ResponseHeader | undefined): WatchResponse {
+function createdResponse(header: ResponseHeader | undefined): WatchResponse {
   return create(WatchResponseSchema, { ...(header && { header }), created: true });
 }

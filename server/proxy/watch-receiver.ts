@@ -5,32 +5,32 @@ import type { ResponseHeader } from "../proto/gen/rpc_pb.js";
 import type { WatchResponse } from "../proto/gen/rpc_pb.js";
 
 /** What one watcher of a client wants of the responses that several share. */
-export interface WatchWishes {
+export interface WatchReceiverOptions {
   readonly startRevision: bigint;
-  readonly wantsProgress: boolean;
-  readonly wantsPrevious: boolean;
+  readonly progressNotify: boolean;
+  readonly includePrevKv: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
 }
 
 /** What a watcher is told; its stream adds the id. */
-export type WatchNews = Pick<
+export type WatchNotification = Pick<
   WatchResponse,
   "header" | "created" | "canceled" | "compactRevision" | "cancelReason" | "events"
 >;
 
 /** One watcher of a client: it takes from shared responses what is new to it and what it wants. */
 export class WatchReceiver {
-  readonly #wishes: WatchWishes;
-  readonly #tell: (news: WatchNews) => void;
+  readonly #options: WatchReceiverOptions;
+  readonly #notify: (notification: WatchNotification) => void;
   #nextRevision: bigint;
   #lastHeader: ResponseHeader | undefined;
   #isCreated = false;
 
-  constructor(wishes: WatchWishes, tell: (news: WatchNews) => void) {
-    this.#wishes = wishes;
-    this.#nextRevision = wishes.startRevision;
-    this.#tell = tell;
+  constructor(options: WatchReceiverOptions, notify: (notification: WatchNotification) => void) {
+    this.#options = options;
+    this.#nextRevision = options.startRevision;
+    this.#notify = notify;
   }
 
   /** The first revision that it has not seen; FROM_NOW_ON before it knows where it begins. */
@@ -47,22 +47,24 @@ export class WatchReceiver {
     // It may have moved to a new watch of the cluster.
     if (response.created && !response.canceled && this.#isCreated) return;
     this.#isCreated ||= response.created;
-    const fresh = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
+    const newEvents = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
-    if (isProgress(response) && !this.#wishes.wantsProgress) return;
-    const events = fresh.filter((event) => this.#isWanted(event)).map((event) => this.#shown(event));
+    if (isProgress(response) && !this.#options.progressNotify) return;
+    const events = newEvents
+      .filter((event) => this.#passesFilters(event))
+      .map((event) => this.#applyPrevKvOption(event));
     if (response.events.length > 0 && events.length === 0 && !response.created && !response.canceled) return;
     this.#lastHeader = response.header;
     const { header, created, canceled, compactRevision, cancelReason } = response;
-    this.#tell({ header, created, canceled, compactRevision, cancelReason, events });
+    this.#notify({ header, created, canceled, compactRevision, cancelReason, events });
   }
 
-  #isWanted({ type }: Event): boolean {
-    return type === EventType.PUT ? !this.#wishes.noPut : !this.#wishes.noDelete;
+  #passesFilters({ type }: Event): boolean {
+    return type === EventType.PUT ? !this.#options.noPut : !this.#options.noDelete;
   }
 
-  #shown(event: Event): Event {
-    if (this.#wishes.wantsPrevious || !event.prevKv) return event;
+  #applyPrevKvOption(event: Event): Event {
+    if (this.#options.includePrevKv || !event.prevKv) return event;
     const { prevKv: _prevKv, ...rest } = event;
     return rest;
   }

@@ -33,7 +33,7 @@ export class ApplyWindow {
   }
 
   /** Wire bytes that may still be handed out. */
-  get room(): number {
+  get remainingBytes(): number {
     return this.#maxSize - this.#size;
   }
 

@@ -1,8 +1,8 @@
 import { assert } from "../base/assert.ts";
 import type { ConfState } from "../proto/raft-message.ts";
-import { asConfChangeV2, isLeaveJoint, jointEntryOf } from "./conf-change.ts";
+import { asConfChangeV2, isLeaveJoint, jointTransitionOf } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
-import { changeSimply, enterJoint, leaveJoint } from "./conf-changer.ts";
+import { simpleChange, enterJoint, leaveJoint } from "./conf-changer.ts";
 import type { ChangeResult, Members, NewMemberOptions } from "./conf-changer.ts";
 import { restoreMembers } from "./conf-restore.ts";
 import { confStateOf } from "./configuration.ts";
@@ -10,10 +10,10 @@ import { confStateOf } from "./configuration.ts";
 /** The members after a committed change. It was checked before it was proposed: a refusal here is a bug. */
 export function changeMembers(before: Members, anyChange: AnyConfChange, options: NewMemberOptions): Members {
   const change = asConfChangeV2(anyChange);
-  const kind = jointEntryOf(change);
+  const kind = jointTransitionOf(change);
   let result: ChangeResult;
   if (isLeaveJoint(change)) result = leaveJoint(before, options);
-  else if (kind === "none") result = changeSimply(before, change.changes, options);
+  else if (kind === "none") result = simpleChange(before, change.changes, options);
   else result = enterJoint(before, change.changes, { ...options, autoLeave: kind === "auto-leave" });
   assert(
     "members" in result,
@@ -24,6 +24,8 @@ export function changeMembers(before: Members, anyChange: AnyConfChange, options
 
 /** The same for who knows the configuration alone, and nobody's progress. */
 export function confStateAfter(before: ConfState, change: AnyConfChange): ConfState {
-  const nobodys: NewMemberOptions = { lastIndex: 0, maxInflightMessages: 1, maxInflightBytes: 0 };
-  return confStateOf(changeMembers(restoreMembers(before, nobodys), change, nobodys).configuration);
+  const placeholderOptions: NewMemberOptions = { lastIndex: 0, maxInflightMessages: 1, maxInflightBytes: 0 };
+  return confStateOf(
+    changeMembers(restoreMembers(before, placeholderOptions), change, placeholderOptions).configuration,
+  );
 }

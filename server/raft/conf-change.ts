@@ -30,7 +30,7 @@ export function isLeaveJoint(change: ConfChangeV2): boolean {
 }
 
 /** How a change enters a joint configuration; "none" if it is a simple one. */
-export function jointEntryOf(change: ConfChangeV2): "none" | "auto-leave" | "explicit-leave" {
+export function jointTransitionOf(change: ConfChangeV2): "none" | "auto-leave" | "explicit-leave" {
   if (change.transition === ConfChangeTransition.JointExplicit) return "explicit-leave";
   if (change.transition === ConfChangeTransition.JointImplicit || change.changes.length > 1) return "auto-leave";
   return "none";

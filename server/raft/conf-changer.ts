@@ -25,7 +25,7 @@ export interface NewMemberOptions {
 export type ChangeResult = { readonly members: Members } | { readonly refused: string };
 
 /** Changes at most one voter, without a joint phase. */
-export function changeSimply(
+export function simpleChange(
   before: Members,
   changes: readonly ConfChangeSingle[],
   options: NewMemberOptions,
@@ -34,7 +34,7 @@ export function changeSimply(
   const draft = new Draft(before, options);
   draft.apply(changes);
   if (draft.incoming.size === 0) return { refused: "removed all voters" };
-  if (differences(before.configuration.incoming, draft.incoming) > 1) {
+  if (symmetricDifferenceSize(before.configuration.incoming, draft.incoming) > 1) {
     return { refused: "more than one voter changed without entering joint config" };
   }
   return draft.finish();
@@ -178,7 +178,7 @@ class Draft {
 }
 
 /** How many ids are in exactly one of the sets. */
-function differences(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): number {
+function symmetricDifferenceSize(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): number {
   let common = 0;
   for (const id of a) if (b.has(id)) common++;
   return a.size + b.size - 2 * common;

@@ -29,7 +29,7 @@ export function requestVotes(raft: RaftState, kind: Campaign): void {
   const context = kind === "transfer" ? TRANSFER_CONTEXT : undefined;
   const { index, term: logTerm } = raft.log.lastEntryId;
   for (const to of raft.tracker.voters) {
-    if (to === raft.id) send(raft, { type: responseTo(type), to, term });
+    if (to === raft.id) send(raft, { type: voteResponseType(type), to, term });
     else send(raft, { type, to, term, index, logTerm, context });
   }
 }
@@ -60,31 +60,31 @@ export function endLease(raft: RaftState): void {
  */
 export function handleVoteRequest(raft: RaftState, request: Message): void {
   const { type, from, term } = request;
-  const isFree = raft.vote === from || (raft.vote === NO_NODE && raft.leader === NO_NODE);
-  const canVote = isFree || (type === MessageType.PreVote && term > raft.term);
+  const isVoteAvailable = raft.vote === from || (raft.vote === NO_NODE && raft.leader === NO_NODE);
+  const canVote = isVoteAvailable || (type === MessageType.PreVote && term > raft.term);
   if (canVote && raft.log.isUpToDate({ index: request.index, term: request.logTerm })) {
     // The term of the request, which for a pre-vote is not ours: the answer would else be taken for outdated.
-    send(raft, { type: responseTo(type), to: from, term });
+    send(raft, { type: voteResponseType(type), to: from, term });
     if (type === MessageType.PreVote) return;
     raft.electionElapsed = 0;
     raft.vote = from;
   } else {
-    send(raft, { type: responseTo(type), to: from, reject: true });
+    send(raft, { type: voteResponseType(type), to: from, reject: true });
   }
 }
 
-function responseTo(type: MessageType): MessageType {
+function voteResponseType(type: MessageType): MessageType {
   return type === MessageType.PreVote ? MessageType.PreVoteResp : MessageType.VoteResp;
 }
 
 /** A committed change that is not applied means that this member counts votes in an outdated configuration. */
 function hasUnappliedConfChange(raft: RaftState): boolean {
   const { applied, committed } = raft.log;
-  for (let at = applied + 1; at <= committed;) {
-    const page = raft.log.slice(at, committed + 1, raft.config.maxCommittedSizePerReady);
+  for (let index = applied + 1; index <= committed;) {
+    const page = raft.log.slice(index, committed + 1, raft.config.maxCommittedSizePerReady);
     if (page === undefined || page.length === 0) return true;
     if (page.some((entry) => entry.type !== EntryType.Normal)) return true;
-    at += page.length;
+    index += page.length;
   }
   return false;
 }

@@ -6,17 +6,17 @@ import { areConfStatesEquivalent } from "./configuration.ts";
 import { assert } from "../base/assert.ts";
 import type { EntryId, Log } from "./log.ts";
 import { LostEntriesError } from "./lost-entries-error.ts";
-import { OtherHistoryError } from "./other-history-error.ts";
+import { LogDivergedError } from "./other-history-error.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./roles.ts";
-import { switchTo } from "./switch-configuration.ts";
+import { switchToConfiguration } from "./switch-configuration.ts";
 
 /** Takes a leader's entries, or tells it where to look for the place where the logs agree. */
 export function handleAppend(raft: RaftState, message: Message): void {
   const { from: to, index, logTerm, entries } = message;
   raft.leaderCommit = Math.max(raft.leaderCommit, message.commit);
-  refuseOtherHistory(raft, message);
+  checkLogNotDiverged(raft, message);
   if (index < raft.log.committed) {
     send(raft, { type: MessageType.AppResp, to, index: raft.log.committed });
   } else if (raft.log.maybeAppend({ index, term: logTerm }, entries, message.commit)) {
@@ -32,18 +32,18 @@ export function handleAppend(raft: RaftState, message: Message): void {
  * A leader has every entry that was ever committed (Raft thesis 3.6.3). One that has another in its place was elected by members
  * that had lost theirs; etcd answers with its commit index then, and both try for ever.
  */
-function refuseOtherHistory({ log }: RaftState, { index, logTerm, entries }: Message): void {
+function checkLogNotDiverged({ log }: RaftState, { index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
-  refuseOther(log, { index, term: logTerm });
-  for (const theirs of entries) {
-    if (theirs.index > log.committed) return;
-    refuseOther(log, theirs);
+  checkTermMatches(log, { index, term: logTerm });
+  for (const leaderEntry of entries) {
+    if (leaderEntry.index > log.committed) return;
+    checkTermMatches(log, leaderEntry);
   }
 }
 
-function refuseOther(log: Log, theirs: EntryId): void {
-  const ours = log.term(theirs.index);
-  if (ours !== undefined && ours !== theirs.term) throw new OtherHistoryError(theirs, ours);
+function checkTermMatches(log: Log, leaderEntry: EntryId): void {
+  const localTerm = log.term(leaderEntry.index);
+  if (localTerm !== undefined && localTerm !== leaderEntry.term) throw new LogDivergedError(leaderEntry, localTerm);
 }
 
 /** Takes the leader's commit index and answers that it was heard. */
@@ -89,6 +89,9 @@ function restore(raft: RaftState, snapshot: Snapshot): boolean {
   raft.log.restore(snapshot);
   raft.tracker.resetVotes();
   const restored = restoreMembers(confState, raft.tracker.newMemberOptions(raft.log.lastIndex));
-  assert(areConfStatesEquivalent(confState, switchTo(raft, restored)), "the snapshot's configuration is restored");
+  assert(
+    areConfStatesEquivalent(confState, switchToConfiguration(raft, restored)),
+    "the snapshot's configuration is restored",
+  );
   return true;
 }

@@ -17,21 +17,21 @@ export function stepFollower(raft: RaftState, message: Message): ProposalResult 
 
 const handlers: Handlers = {
   [MessageType.App]: (raft, message) => {
-    hearLeader(raft, message);
+    recordLeaderContact(raft, message);
     handleAppend(raft, message);
   },
   [MessageType.Heartbeat]: (raft, message) => {
-    hearLeader(raft, message);
+    recordLeaderContact(raft, message);
     handleHeartbeat(raft, message);
   },
   [MessageType.Snap]: (raft, message) => {
-    hearLeader(raft, message);
+    recordLeaderContact(raft, message);
     handleSnapshot(raft, message);
   },
   [MessageType.TimeoutNow]: (raft) => campaign(raft, "transfer"),
   [MessageType.TransferLeader]: forwardToLeader,
   [MessageType.ReadIndex]: forwardToLeader,
-  [MessageType.ReadIndexResp]: takeReadState,
+  [MessageType.ReadIndexResp]: handleReadIndexResponse,
   [MessageType.ForgetLeader]: (raft) => {
     // A lease would be worth nothing if its holder could be forgotten.
     if (raft.config.readOnly !== "lease-based") raft.leader = NO_NODE;
@@ -48,12 +48,12 @@ function forwardToLeader(raft: RaftState, message: Message): void {
   if (raft.leader !== NO_NODE) forward(raft, message, raft.leader);
 }
 
-function hearLeader(raft: RaftState, { from }: Message): void {
+function recordLeaderContact(raft: RaftState, { from }: Message): void {
   raft.electionElapsed = 0;
   raft.leader = from;
 }
 
-function takeReadState(raft: RaftState, { index, entries }: Message): void {
+function handleReadIndexResponse(raft: RaftState, { index, entries }: Message): void {
   const context = entries[0]?.data;
   if (entries.length === 1 && context !== undefined) raft.readStates.push({ index, context });
 }

@@ -1,7 +1,7 @@
 import type { Index } from "../base/ids.ts";
 import { assert, must } from "../base/assert.ts";
 
-const FIRST_CAPACITY = 8;
+const INITIAL_CAPACITY = 8;
 
 /**
  * The append messages that were sent to one follower and not yet acknowledged, each with the index of its
@@ -41,9 +41,9 @@ export class Inflights {
   add(index: Index, bytes: number): void {
     assert(!this.isFull, "no append is sent into a full window");
     if (this.#count === this.#indexes.length) this.#grow();
-    const at = (this.#start + this.#count) % this.#indexes.length;
-    this.#indexes[at] = index;
-    this.#sizes[at] = bytes;
+    const slot = (this.#start + this.#count) % this.#indexes.length;
+    this.#indexes[slot] = index;
+    this.#sizes[slot] = bytes;
     this.#count++;
     this.#bytes += bytes;
   }
@@ -66,7 +66,7 @@ export class Inflights {
 
   /** Doubles the ring and unrolls it; the maximum may be far larger than what is ever used. */
   #grow(): void {
-    const capacity = Math.max(FIRST_CAPACITY, this.#indexes.length * 2);
+    const capacity = Math.max(INITIAL_CAPACITY, this.#indexes.length * 2);
     const unroll = (ring: readonly number[]) =>
       Array.from({ length: capacity }, (_, i) => (i < this.#count ? must(ring[(this.#start + i) % ring.length]) : 0));
     this.#indexes = unroll(this.#indexes);

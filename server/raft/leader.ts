@@ -38,7 +38,7 @@ const memberHandlers: {
   [MessageType.AppResp]: (raft, message, progress) => {
     progress.isRecentlyActive = true;
     if (message.reject) handleRejection(raft, message, progress);
-    else handleAcknowledgement(raft, message, progress);
+    else handleAcknowledgment(raft, message, progress);
   },
   [MessageType.HeartbeatResp]: handleHeartbeatResponse,
   [MessageType.SnapStatus]: handleSnapshotStatus,
@@ -70,13 +70,13 @@ function handleRejection(raft: RaftState, message: Message, progress: Progress):
   sendAppend(raft, message.from, { evenIfEmpty: true });
 }
 
-function handleAcknowledgement(raft: RaftState, message: Message, progress: Progress): void {
+function handleAcknowledgment(raft: RaftState, message: Message, progress: Progress): void {
   const { from, index } = message;
   // Only a member with another history can have committed more than its leader holds.
   if (index > raft.log.lastIndex) return;
   // A probed follower may acknowledge what is known already: it is found all the same.
-  const isNews = progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe");
-  if (!isNews) return;
+  const hasProgressed = progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe");
+  if (!hasProgressed) return;
   advanceState(raft, progress, index);
   if (commitByQuorum(raft)) {
     releaseEarlyReads(raft);

@@ -24,7 +24,7 @@ export class Log {
   readonly #window: ApplyWindow;
   #committed: Index;
   /** The last slice for sending: followers that keep pace are all sent the same one, read and measured once. */
-  #shared: { readonly lo: Index; readonly hi: Index; readonly entries: readonly Entry[] } | undefined;
+  #cachedSlice: { readonly lo: Index; readonly hi: Index; readonly entries: readonly Entry[] } | undefined;
 
   /** `maxApplyingSize` bounds the wire bytes of entries that were handed out and not yet applied. */
   constructor(storage: Storage, maxApplyingSize: number) {
@@ -83,8 +83,8 @@ export class Log {
   }
 
   /** Whether a log that ends with `theirs` holds everything that ours may have committed (Raft thesis 3.6.1). */
-  isUpToDate(theirs: EntryId): boolean {
-    return isUpToDate(theirs, this.lastEntryId);
+  isUpToDate(otherLast: EntryId): boolean {
+    return isUpToDate(otherLast, this.lastEntryId);
   }
 
   /**
@@ -93,10 +93,10 @@ export class Log {
    */
   maybeAppend(previous: EntryId, entries: readonly Entry[], leaderCommit: Index): boolean {
     if (!this.matches(previous)) return false;
-    const fresh = entries.findIndex((entry) => !this.matches(entry));
-    if (fresh >= 0) {
-      assert(must(entries[fresh]).index > this.#committed, "a committed entry is never replaced");
-      this.append(fresh === 0 ? entries : entries.slice(fresh));
+    const firstNew = entries.findIndex((entry) => !this.matches(entry));
+    if (firstNew >= 0) {
+      assert(must(entries[firstNew]).index > this.#committed, "a committed entry is never replaced");
+      this.append(firstNew === 0 ? entries : entries.slice(firstNew));
     }
     this.commitTo(Math.min(leaderCommit, previous.index + entries.length));
     return true;
@@ -106,7 +106,7 @@ export class Log {
     const first = entries[0];
     if (first === undefined) return;
     assert(first.index > this.#committed, "a committed entry is never replaced");
-    this.#shared = undefined;
+    this.#cachedSlice = undefined;
     this.#unstable.truncateAndAppend(entries);
   }
 
@@ -115,10 +115,10 @@ export class Log {
    * given one whose term is not above the given term. The term is 0 if we do not know ours there.
    */
   findConflictByTerm(index: Index, term: Term): EntryId {
-    for (let at = index; at > 0; at--) {
-      const ours = this.term(at);
-      if (ours === undefined) return { index: at, term: 0 };
-      if (ours <= term) return { index: at, term: ours };
+    for (let probeIndex = index; probeIndex > 0; probeIndex--) {
+      const localTerm = this.term(probeIndex);
+      if (localTerm === undefined) return { index: probeIndex, term: 0 };
+      if (localTerm <= term) return { index: probeIndex, term: localTerm };
     }
     return { index: 0, term: 0 };
   }
@@ -131,9 +131,9 @@ export class Log {
   }
 
   /** Commits up to an index that a quorum has, if its entry is of this term (Raft thesis 3.6.2). */
-  maybeCommit(at: EntryId): boolean {
-    if (at.term === 0 || at.index <= this.#committed || !this.matches(at)) return false;
-    this.commitTo(at.index);
+  maybeCommit(entryId: EntryId): boolean {
+    if (entryId.term === 0 || entryId.index <= this.#committed || !this.matches(entryId)) return false;
+    this.commitTo(entryId.index);
     return true;
   }
 
@@ -146,7 +146,11 @@ export class Log {
   /** The entries that may be applied now. Unstable ones are allowed only where the write precedes the applying. */
   nextCommittedEntries(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommittedEntries(allowUnstable)) return [];
-    const entries = this.slice(this.#window.applying + 1, this.#maxAppliable(allowUnstable) + 1, this.#window.room);
+    const entries = this.slice(
+      this.#window.applying + 1,
+      this.#maxAppliable(allowUnstable) + 1,
+      this.#window.remainingBytes,
+    );
     return must(entries, "committed entries that are not applied are not compacted");
   }
 
@@ -192,7 +196,7 @@ export class Log {
 
   /** Starts over from a snapshot that was received. */
   restore(snapshot: Snapshot): void {
-    this.#shared = undefined;
+    this.#cachedSlice = undefined;
     this.#committed = snapshot.metadata.index;
     this.#unstable.restore(snapshot);
   }
@@ -201,9 +205,10 @@ export class Log {
   entriesFrom(index: Index, maxSize: number): readonly Entry[] | undefined {
     const hi = this.lastIndex + 1;
     if (index >= hi) return [];
-    if (this.#shared?.lo === index && this.#shared.hi === hi && index >= this.firstIndex) return this.#shared.entries;
+    if (this.#cachedSlice?.lo === index && this.#cachedSlice.hi === hi && index >= this.firstIndex)
+      return this.#cachedSlice.entries;
     const entries = this.slice(index, hi, maxSize);
-    if (entries !== undefined && entries.length > 0) this.#shared = { lo: index, hi, entries };
+    if (entries !== undefined && entries.length > 0) this.#cachedSlice = { lo: index, hi, entries };
     return entries;
   }
 
@@ -215,14 +220,14 @@ export class Log {
     const { offset } = this.#unstable;
     if (lo >= offset) return limitEntries(this.#unstable.slice(lo, hi), maxSize);
 
-    const cut = Math.min(hi, offset);
-    const stored = this.#storage.entries(lo, cut, maxSize);
-    if (stored === undefined || hi <= offset || stored.length < cut - lo) return stored;
-    const room = maxSize - entriesSize(stored);
-    if (room <= 0) return stored;
-    const unstable = limitEntries(this.#unstable.slice(offset, hi), room);
+    const storedEnd = Math.min(hi, offset);
+    const stored = this.#storage.entries(lo, storedEnd, maxSize);
+    if (stored === undefined || hi <= offset || stored.length < storedEnd - lo) return stored;
+    const remainingBytes = maxSize - entriesSize(stored);
+    if (remainingBytes <= 0) return stored;
+    const unstable = limitEntries(this.#unstable.slice(offset, hi), remainingBytes);
     // One entry is returned whatever its size; here we have entries already, so an oversized one can wait.
-    if (unstable.length === 1 && entriesSize(unstable) > room) return stored;
+    if (unstable.length === 1 && entriesSize(unstable) > remainingBytes) return stored;
     return [...stored, ...unstable];
   }
 

@@ -7,7 +7,7 @@ export type MessageFields = { readonly type: MessageType; readonly to: NodeId } 
   readonly [Field in keyof Message]?: Message[Field] | undefined;
 };
 
-const NOTHING: readonly never[] = [];
+const EMPTY: readonly never[] = [];
 
 /** A message with every field in place, always in the same order: the engine then knows one shape of them. */
 export function makeMessage(fields: MessageFields): Message {
@@ -18,13 +18,13 @@ export function makeMessage(fields: MessageFields): Message {
     term: fields.term ?? 0,
     logTerm: fields.logTerm ?? 0,
     index: fields.index ?? 0,
-    entries: fields.entries ?? NOTHING,
+    entries: fields.entries ?? EMPTY,
     commit: fields.commit ?? 0,
     snapshot: fields.snapshot,
     reject: fields.reject ?? false,
     rejectHint: fields.rejectHint ?? 0,
     context: fields.context,
     vote: fields.vote ?? NO_NODE,
-    responses: fields.responses ?? NOTHING,
+    responses: fields.responses ?? EMPTY,
   };
 }

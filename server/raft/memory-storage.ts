@@ -32,8 +32,8 @@ export class MemoryStorage implements Storage {
     const first = this.#packedIndex + 1;
     if (lo >= first) return limitEntries(this.#entries.slice(lo - first, hi - first), maxSize);
     const packed = this.#packed.entries(lo, Math.min(hi, first), maxSize);
-    const goesOn = hi > first && lo + packed.length === first;
-    return limitEntries(goesOn ? packed.concat(this.#entries.slice(0, hi - first)) : packed, maxSize);
+    const continuesUnpacked = hi > first && lo + packed.length === first;
+    return limitEntries(continuesUnpacked ? packed.concat(this.#entries.slice(0, hi - first)) : packed, maxSize);
   }
 
   term(index: Index): Term | undefined {
@@ -66,20 +66,20 @@ export class MemoryStorage implements Storage {
 
   /** Adds entries, replacing whatever was stored from their first index on; compacted and packed ones are left out. */
   append(entries: readonly Entry[]): void {
-    const fresh = entries.filter((entry) => entry.index > this.#packedIndex);
-    const first = fresh[0];
+    const newEntries = entries.filter((entry) => entry.index > this.#packedIndex);
+    const first = newEntries[0];
     if (first === undefined) return;
-    const keep = first.index - this.#packedIndex - 1;
-    assert(keep <= this.#entries.length, "a log has no gaps");
-    this.#entries.length = keep;
-    for (const entry of fresh) this.#entries.push(entry);
+    const keepCount = first.index - this.#packedIndex - 1;
+    assert(keepCount <= this.#entries.length, "a log has no gaps");
+    this.#entries.length = keepCount;
+    for (const entry of newEntries) this.#entries.push(entry);
   }
 
   /** The entries up to an index are applied: they will not change, and will seldom be read. */
   pack(index: Index): void {
     const count = Math.min(index - this.#packedIndex, this.#entries.length);
     if (count <= 0) return;
-    for (let at = 0; at < count; at++) this.#packed.push(this.#entries[at] as Entry);
+    for (let i = 0; i < count; i++) this.#packed.push(this.#entries[i] as Entry);
     this.#entries = this.#entries.slice(count);
     this.#packedIndex += count;
   }

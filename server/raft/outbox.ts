@@ -14,7 +14,7 @@ import type { RaftState } from "./raft-state.ts";
  */
 export function send(raft: RaftState, fields: MessageFields): void {
   const message = makeMessage({ ...fields, from: raft.id, term: fields.term ?? raft.term });
-  if (isPromise(message.type)) {
+  if (requiresDurableState(message.type)) {
     raft.messagesAfterAppend.push(message);
     return;
   }
@@ -29,6 +29,6 @@ export function forward(raft: RaftState, message: Message, to: NodeId): void {
   raft.messages.push({ ...message, to, from, term });
 }
 
-function isPromise(type: MessageType): boolean {
+function requiresDurableState(type: MessageType): boolean {
   return type === MessageType.AppResp || type === MessageType.VoteResp || type === MessageType.PreVoteResp;
 }

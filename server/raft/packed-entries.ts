@@ -17,12 +17,12 @@ const MAX_SPARE_PAGES = 64;
  */
 export class PackedEntries {
   readonly #pages: Page[] = [];
-  readonly #spare: Page[] = [];
+  readonly #sparePages: Page[] = [];
 
   /** Adds the entry that follows the last one. */
   push(entry: Entry): void {
     if (this.#pages.at(-1)?.add(entry) === true) return;
-    const page = this.#spare.pop() ?? new Page();
+    const page = this.#sparePages.pop() ?? new Page();
     page.first = entry.index;
     page.add(entry);
     this.#pages.push(page);
@@ -56,12 +56,12 @@ export class PackedEntries {
 
   /** Lets go of the entries up to an index. */
   dropUpTo(index: Index): void {
-    const kept = this.#pages.findIndex(({ end }) => end > index + 1);
-    for (const page of this.#pages.splice(0, kept < 0 ? Infinity : kept)) {
+    const firstRetained = this.#pages.findIndex(({ end }) => end > index + 1);
+    for (const page of this.#pages.splice(0, firstRetained < 0 ? Infinity : firstRetained)) {
       page.clear();
-      if (this.#spare.length < MAX_SPARE_PAGES) this.#spare.push(page);
+      if (this.#sparePages.length < MAX_SPARE_PAGES) this.#sparePages.push(page);
     }
-    this.#pages[0]?.forgetUpTo(index);
+    this.#pages[0]?.releaseUpTo(index);
   }
 
   #pageOf(index: Index): Page {
@@ -86,7 +86,7 @@ class Page {
   readonly #starts = new Uint32Array(PAGE_ENTRIES + 1);
   readonly #bytes = new Uint8Array(PAGE_BYTES);
   /** Entries that are kept as they are. */
-  readonly #whole = new Map<Index, Entry>();
+  readonly #uncopiedEntries = new Map<Index, Entry>();
 
   /** The index after its last entry. */
   get end(): Index {
@@ -101,7 +101,7 @@ class Page {
     const end = isCopied ? start + data.length : start;
     if (this.#count === PAGE_ENTRIES || end > PAGE_BYTES) return false;
     if (isCopied) this.#bytes.set(data, start);
-    else this.#whole.set(entry.index, entry);
+    else this.#uncopiedEntries.set(entry.index, entry);
     this.#terms[this.#count] = entry.term;
     this.#starts[++this.#count] = end;
     return true;
@@ -112,7 +112,7 @@ class Page {
   }
 
   dataBytes(index: Index): number {
-    return this.#whole.get(index)?.data?.length ?? this.#start(index + 1) - this.#start(index);
+    return this.#uncopiedEntries.get(index)?.data?.length ?? this.#start(index + 1) - this.#start(index);
   }
 
   /** In memory of their own: the page may be used again while they are on their way. */
@@ -122,18 +122,18 @@ class Page {
     return Array.from({ length: hi - lo }, (_, offset) => {
       const index = lo + offset;
       const data = bytes.subarray(this.#start(index) - from, this.#start(index + 1) - from);
-      return this.#whole.get(index) ?? { type: EntryType.Normal, term: this.term(index), index, data };
+      return this.#uncopiedEntries.get(index) ?? { type: EntryType.Normal, term: this.term(index), index, data };
     });
   }
 
   /** Frees large entries at once, however long the rest of the page stays. */
-  forgetUpTo(index: Index): void {
-    for (const key of this.#whole.keys()) if (key <= index) this.#whole.delete(key);
+  releaseUpTo(index: Index): void {
+    for (const key of this.#uncopiedEntries.keys()) if (key <= index) this.#uncopiedEntries.delete(key);
   }
 
   clear(): void {
     this.#count = 0;
-    this.#whole.clear();
+    this.#uncopiedEntries.clear();
   }
 
   #start(index: Index): number {

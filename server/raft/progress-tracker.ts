@@ -64,9 +64,10 @@ export class ProgressTracker {
 
   /** Whether a quorum has been heard of since the last check. */
   get isQuorumActive(): boolean {
-    const heardOf = new Map<NodeId, boolean>();
-    for (const [id, progress] of this.#progress) if (!progress.isLearner) heardOf.set(id, progress.isRecentlyActive);
-    return jointVoteResult(this.#configuration, heardOf) === "won";
+    const isActiveById = new Map<NodeId, boolean>();
+    for (const [id, progress] of this.#progress)
+      if (!progress.isLearner) isActiveById.set(id, progress.isRecentlyActive);
+    return jointVoteResult(this.#configuration, isActiveById) === "won";
   }
 
   get(id: NodeId): Progress | undefined {
@@ -84,7 +85,7 @@ export class ProgressTracker {
   }
 
   /** Takes another configuration. */
-  use({ configuration, progress }: Members): void {
+  setMembers({ configuration, progress }: Members): void {
     this.#configuration = configuration;
     this.#progress = progress;
     this.#ids = sortedIds(progress.keys());

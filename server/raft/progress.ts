@@ -9,7 +9,7 @@ import type { Inflights } from "./inflights.ts";
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
 /** What a Progress starts from. */
-export interface ProgressStart {
+export interface ProgressInit {
   readonly match: Index;
   readonly next: Index;
   readonly isLearner: boolean;
@@ -35,12 +35,12 @@ export class Progress {
   /** Highest commit index that was sent. */
   #sentCommit: Index = 0;
 
-  constructor(start: ProgressStart) {
-    this.match = start.match;
-    this.next = start.next;
-    this.isLearner = start.isLearner;
-    this.isRecentlyActive = start.isRecentlyActive;
-    this.inflights = start.inflights;
+  constructor(initial: ProgressInit) {
+    this.match = initial.match;
+    this.next = initial.next;
+    this.isLearner = initial.isLearner;
+    this.isRecentlyActive = initial.isRecentlyActive;
+    this.inflights = initial.inflights;
   }
 
   /** A copy for a configuration that may be refused; the window is shared, a refused copy never uses it. */
@@ -67,7 +67,7 @@ export class Progress {
   }
 
   /** Nothing is known of the follower's log any more. */
-  forget(): void {
+  resetToUnknown(): void {
     this.match = 0;
     this.#reset("probe");
     this.next = 1;

@@ -23,11 +23,11 @@ export function propose(raft: RaftState, entries: readonly Entry[]): ProposalRes
 }
 
 /** Whether nothing among the entries is a membership change that is not possible now. */
-export function arePossibleNow(raft: RaftState, entries: readonly Entry[]): boolean {
+export function areConfChangesAllowed(raft: RaftState, entries: readonly Entry[]): boolean {
   if (raft.config.disableConfChangeValidation) return true;
   return entries.every((entry) => {
     const change = confChangeOfEntry(entry);
-    return change === undefined || isConfChangePossible(raft, change);
+    return change === undefined || isConfChangeAllowed(raft, change);
   });
 }
 
@@ -35,14 +35,14 @@ export function arePossibleNow(raft: RaftState, entries: readonly Entry[]): bool
 function checkConfChange(raft: RaftState, entry: Entry, index: number): Entry {
   const change = confChangeOfEntry(entry);
   if (change === undefined) return entry;
-  if (!raft.config.disableConfChangeValidation && !isConfChangePossible(raft, change)) return emptyEntry;
+  if (!raft.config.disableConfChangeValidation && !isConfChangeAllowed(raft, change)) return emptyEntry;
   raft.pendingConfIndex = index;
   return entry;
 }
 
-function isConfChangePossible(raft: RaftState, change: AnyConfChange): boolean {
+function isConfChangeAllowed(raft: RaftState, change: AnyConfChange): boolean {
   const isPending = raft.pendingConfIndex > raft.log.applied;
   // A proposal counts as leaving when it names nobody, whatever it says about the transition.
-  const leaves = asConfChangeV2(change).changes.length === 0;
-  return !isPending && isJoint(raft.tracker.configuration) === leaves;
+  const isLeavingJoint = asConfChangeV2(change).changes.length === 0;
+  return !isPending && isJoint(raft.tracker.configuration) === isLeavingJoint;
 }

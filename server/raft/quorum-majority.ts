@@ -23,14 +23,14 @@ export function majorityCommittedIndex(voters: MajorityConfig, acked: AckedIndex
 
 /** Insertion beats a general sort for the handful of voters that a cluster has. */
 function insertDescending(indexes: Index[], index: Index): void {
-  let at = indexes.length;
+  let position = indexes.length;
   indexes.push(index);
-  for (; at > 0; at--) {
-    const before = must(indexes[at - 1]);
+  for (; position > 0; position--) {
+    const before = must(indexes[position - 1]);
     if (before >= index) break;
-    indexes[at] = before;
+    indexes[position] = before;
   }
-  indexes[at] = index;
+  indexes[position] = index;
 }
 
 /** Counts the votes; no voters at all have always agreed. */

@@ -11,7 +11,7 @@ import { isKnownToLeader } from "./follower-log.ts";
 import { isLocalMessage, isLocalTarget, isResponseMessage } from "./local-target.ts";
 import { makeMessage } from "./make-message.ts";
 import type { MessageFields } from "./make-message.ts";
-import { arePossibleNow } from "./proposal.ts";
+import { areConfChangesAllowed } from "./proposal.ts";
 import type { ProposalResult } from "./proposal.ts";
 import { resolveConfig } from "./raft-config.ts";
 import type { RaftConfig } from "./raft-config.ts";
@@ -24,8 +24,8 @@ import type { BasicStatus, ProgressStatus, Status } from "./status.ts";
 import { sendHeartbeat } from "./replication.ts";
 import { step } from "./step.ts";
 import { storageAppend, storageAppendResponse, storageApply, storageApplyResponse } from "./storage-messages.ts";
-import { applyConfChange, switchTo } from "./switch-configuration.ts";
-import { afterStandstill, tick } from "./tick.ts";
+import { applyConfChange, switchToConfiguration } from "./switch-configuration.ts";
+import { resumeAfterPause, tick } from "./tick.ts";
 
 /** What became of a message: local ones are not taken from the network, responses not from strangers. */
 export type StepResult = ProposalResult | "local-message" | "unknown-peer";
@@ -55,7 +55,10 @@ export class RawNode {
     this.#isAsync = config.asyncStorageWrites;
     const { hardState, confState } = config.storage.initialState();
     const members = restoreMembers(confState, raft.tracker.newMemberOptions(raft.log.lastIndex));
-    assert(areConfStatesEquivalent(confState, switchTo(raft, members)), "the stored configuration is restored");
+    assert(
+      areConfStatesEquivalent(confState, switchToConfiguration(raft, members)),
+      "the stored configuration is restored",
+    );
     loadHardState(raft, hardState);
     if (config.applied > 0) raft.log.appliedTo(config.applied, 0);
     becomeFollower(raft, raft.term, NO_NODE);
@@ -83,8 +86,8 @@ export class RawNode {
   }
 
   /** To be called before the first tick after a time in which the process did not run. */
-  afterStandstill(): void {
-    afterStandstill(this.#raft);
+  resumeAfterPause(): void {
+    resumeAfterPause(this.#raft);
   }
 
   /** Stands for election. */
@@ -94,7 +97,7 @@ export class RawNode {
 
   /** Proposes several entries as one message; a follower forwards them to its leader. */
   propose(data: readonly Uint8Array[]): ProposalResult {
-    const entries = data.map((each): Entry => ({ type: EntryType.Normal, term: 0, index: 0, data: each }));
+    const entries = data.map((payload): Entry => ({ type: EntryType.Normal, term: 0, index: 0, data: payload }));
     return this.#step({ type: MessageType.Prop, to: NO_NODE, from: this.#raft.id, entries });
   }
 
@@ -113,9 +116,9 @@ export class RawNode {
 
   /** Takes a message from another member or from a local target. */
   step(message: Message): StepResult {
-    const isFromHere = isLocalTarget(message.from);
-    if (isLocalMessage(message.type) && !isFromHere) return "local-message";
-    const isKnown = isFromHere || this.#raft.tracker.get(message.from) !== undefined;
+    const isFromLocalTarget = isLocalTarget(message.from);
+    if (isLocalMessage(message.type) && !isFromLocalTarget) return "local-message";
+    const isKnown = isFromLocalTarget || this.#raft.tracker.get(message.from) !== undefined;
     if (isResponseMessage(message.type) && !isKnown) return "unknown-peer";
     return step(this.#raft, message);
   }
@@ -125,14 +128,14 @@ export class RawNode {
    * an empty entry in its place, of which the proposer never hears.
    */
   canPropose(entries: readonly Entry[]): boolean {
-    return this.#raft.role !== "leader" || arePossibleNow(this.#raft, entries);
+    return this.#raft.role !== "leader" || areConfChangesAllowed(this.#raft, entries);
   }
 
   /** Whether a snapshot that set out in this term or an earlier one would be taken by now, were its database here. */
-  canTakeSnapshot(message: Message): boolean {
+  canAcceptSnapshot(message: Message): boolean {
     const { log, term } = this.#raft;
-    const isNews = message.snapshot !== undefined && message.snapshot.metadata.index > log.committed;
-    return isNews && (message.term >= term || isKnownToLeader(this.#raft, message));
+    const isNewer = message.snapshot !== undefined && message.snapshot.metadata.index > log.committed;
+    return isNewer && (message.term >= term || isKnownToLeader(this.#raft, message));
   }
 
   /** Asks up to where the log has to be applied for a read to be linearizable; the answer is a read state. */
@@ -165,8 +168,8 @@ export class RawNode {
    * A member's log has been set back: what it has acknowledged does not count any more. Whoever calls this keeps
    * it from electing a leader without those entries; raft itself knows no such thing.
    */
-  forgetProgress(id: NodeId): void {
-    this.#raft.tracker.get(id)?.forget();
+  resetMemberProgress(id: NodeId): void {
+    this.#raft.tracker.get(id)?.resetToUnknown();
     // A heartbeat that waits would name a commit index beyond its log.
     this.#raft.messages = this.#raft.messages.filter(({ to, type }) => to !== id || type !== MessageType.Heartbeat);
   }
@@ -245,7 +248,8 @@ export class RawNode {
   status(): Status {
     const { tracker, role } = this.#raft;
     const progress = new Map<NodeId, ProgressStatus>();
-    if (role === "leader") for (const [id, each] of tracker.members.progress) progress.set(id, progressStatus(each));
+    if (role === "leader")
+      for (const [id, memberProgress] of tracker.members.progress) progress.set(id, progressStatus(memberProgress));
     return { ...this.basicStatus(), configuration: tracker.configuration, progress };
   }
 

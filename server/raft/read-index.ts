@@ -30,7 +30,7 @@ export function acknowledgeRead(raft: RaftState, { from, context }: Message): vo
   if (raft.config.readOnly !== "safe" || context === undefined) return;
   raft.reads.acknowledge(from, context);
   for (const { request, index } of raft.reads.takeConfirmed(raft.tracker.configuration))
-    answerRead(raft, request, index);
+    respondToRead(raft, request, index);
 }
 
 function hasCommittedInTerm(raft: RaftState): boolean {
@@ -39,7 +39,7 @@ function hasCommittedInTerm(raft: RaftState): boolean {
 
 function confirmRead(raft: RaftState, request: Message): void {
   if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based" || isQuorumWith(raft, request.from)) {
-    answerRead(raft, request, raft.log.committed);
+    respondToRead(raft, request, raft.log.committed);
     return;
   }
   raft.reads.add(raft.id, { request, index: raft.log.committed });
@@ -51,12 +51,12 @@ function confirmRead(raft: RaftState, request: Message): void {
  * leader's term, and a member that has seen a later one ignores it. So both were still in this term after the read began, which is
  * all that a heartbeat would show. This holds for the asker's own read only.
  */
-function isQuorumWith(raft: RaftState, asker: NodeId): boolean {
-  if (asker === NO_NODE || asker === raft.id) return false;
-  return raft.tracker.ackResult(new Map<NodeId, boolean>().set(raft.id, true).set(asker, true)) === "won";
+function isQuorumWith(raft: RaftState, requester: NodeId): boolean {
+  if (requester === NO_NODE || requester === raft.id) return false;
+  return raft.tracker.ackResult(new Map<NodeId, boolean>().set(raft.id, true).set(requester, true)) === "won";
 }
 
-function answerRead(raft: RaftState, request: Message, index: Index): void {
+function respondToRead(raft: RaftState, request: Message, index: Index): void {
   if (request.from === NO_NODE || request.from === raft.id) {
     raft.readStates.push({ index, context: readContextOf(request) });
     return;

@@ -37,7 +37,7 @@ export class ReadQueue {
   get context(): Uint8Array | undefined {
     if (this.#waiting.length === 0) return undefined;
     const context = new Uint8Array(CONTEXT_BYTES);
-    for (let at = 0, rest = this.#count; rest > 0; rest = Math.floor(rest / 256)) context[at++] = rest % 256;
+    for (let i = 0, rest = this.#count; rest > 0; rest = Math.floor(rest / 256)) context[i++] = rest % 256;
     return context;
   }
 
@@ -58,9 +58,9 @@ export class ReadQueue {
   /** Takes out the reads that a quorum has confirmed. */
   takeConfirmed(voters: JointConfig): readonly PendingRead[] {
     const confirmed = jointCommittedIndex(voters, (id) => this.#confirmed.get(id));
-    const taken: PendingRead[] = [];
-    while (this.#waiting.length > Math.max(0, this.#count - confirmed)) taken.push(must(this.#waiting.take()));
-    return taken;
+    const reads: PendingRead[] = [];
+    while (this.#waiting.length > Math.max(0, this.#count - confirmed)) reads.push(must(this.#waiting.take()));
+    return reads;
   }
 }
 

@@ -34,9 +34,9 @@ export function becomeLeader(raft: RaftState): void {
   reset(raft, raft.term);
   raft.leader = raft.id;
   raft.role = "leader";
-  const own = must(raft.tracker.get(raft.id), "a leader is a member");
-  own.becomeReplicate();
-  own.isRecentlyActive = true;
+  const ownProgress = must(raft.tracker.get(raft.id), "a leader is a member");
+  ownProgress.becomeReplicate();
+  ownProgress.isRecentlyActive = true;
   // There may be a membership change in the tail of the log; to wait for all of it is simpler than to look.
   raft.pendingConfIndex = raft.log.lastIndex;
   assert(appendAsLeader(raft, [emptyEntry]), "an empty entry is never refused");

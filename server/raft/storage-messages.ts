@@ -10,9 +10,9 @@ type Writes = Pick<Ready, "entries" | "hardState" | "snapshot">;
 /** Asks for a write; undefined if there is nothing to write and no promise that waits for earlier writes. */
 export function storageAppend(raft: RaftState, writes: Writes): Message | undefined {
   const { entries, hardState, snapshot } = writes;
-  const promises = raft.messagesAfterAppend;
-  if (entries.length === 0 && !hardState && !snapshot && promises.length === 0) return undefined;
-  const done = storageAppendResponse(raft, writes);
+  const pendingResponses = raft.messagesAfterAppend;
+  if (entries.length === 0 && !hardState && !snapshot && pendingResponses.length === 0) return undefined;
+  const response = storageAppendResponse(raft, writes);
   return makeMessage({
     type: MessageType.StorageAppend,
     to: LOCAL_APPEND_TARGET,
@@ -24,7 +24,7 @@ export function storageAppend(raft: RaftState, writes: Writes): Message | undefi
     commit: hardState?.commit,
     snapshot,
     // The leader's own acknowledgement comes first: it is then counted while the entries are still in memory.
-    responses: done === undefined ? promises : [...promises, done],
+    responses: response === undefined ? pendingResponses : [...pendingResponses, response],
   });
 }
 
@@ -52,10 +52,10 @@ export function storageAppendResponse(raft: RaftState, { snapshot }: Pick<Writes
 
 /** Asks for entries to be applied; undefined if there are none. */
 export function storageApply(raft: RaftState, entries: readonly Entry[]): Message | undefined {
-  const done = storageApplyResponse(raft, entries);
-  if (done === undefined) return undefined;
+  const response = storageApplyResponse(raft, entries);
+  if (response === undefined) return undefined;
   const { type, to } = { type: MessageType.StorageApply, to: LOCAL_APPLY_TARGET };
-  return makeMessage({ type, to, from: raft.id, entries, responses: [done] });
+  return makeMessage({ type, to, from: raft.id, entries, responses: [response] });
 }
 
 /** Tells raft that these entries are applied. Committed entries are of no particular term. */

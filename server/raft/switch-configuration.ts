@@ -13,28 +13,28 @@ import { abortTransfer, becomeFollower } from "./roles.ts";
 export function applyConfChange(raft: RaftState, change: AnyConfChange): ConfState {
   const before = raft.membersBeforeSnapshot ?? raft.tracker.members;
   const members = changeMembers(before, change, raft.tracker.newMemberOptions(raft.log.lastIndex));
-  if (raft.membersBeforeSnapshot === undefined) return switchTo(raft, members);
+  if (raft.membersBeforeSnapshot === undefined) return switchToConfiguration(raft, members);
   raft.membersBeforeSnapshot = members;
   return confStateOf(members.configuration);
 }
 
 /** Takes another configuration, and does what follows from it. */
-export function switchTo(raft: RaftState, members: Members): ConfState {
-  raft.tracker.use(members);
+export function switchToConfiguration(raft: RaftState, members: Members): ConfState {
+  raft.tracker.setMembers(members);
   const { confState } = raft.tracker;
-  const own = raft.tracker.get(raft.id);
-  raft.isLearner = own?.isLearner === true;
+  const ownProgress = raft.tracker.get(raft.id);
+  raft.isLearner = ownProgress?.isLearner === true;
   if (raft.role !== "leader") return confState;
-  if (own === undefined || own.isLearner) {
+  if (ownProgress === undefined || ownProgress.isLearner) {
     if (raft.config.stepDownOnRemoval) becomeFollower(raft, raft.term, NO_NODE);
     return confState;
   }
-  if (confState.voters.length > 0) reactAsLeader(raft);
+  if (confState.voters.length > 0) updateLeaderAfterSwitch(raft);
   return confState;
 }
 
 /** Another quorum may commit more; new members need not wait for the next heartbeat; a transferee may be gone. */
-function reactAsLeader(raft: RaftState): void {
+function updateLeaderAfterSwitch(raft: RaftState): void {
   if (commitByQuorum(raft)) {
     broadcastAppend(raft);
   } else {

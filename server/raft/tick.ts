@@ -19,9 +19,9 @@ const GRACE_TICKS = 3;
  * This member's process has stood still: what would have kept it from an election, or in office, waits in its sockets. It
  * neither stands nor steps down before it could read that.
  */
-export function afterStandstill(raft: RaftState): void {
-  const latest = Math.max(0, raft.config.electionTicks - GRACE_TICKS);
-  raft.electionElapsed = Math.min(raft.electionElapsed, latest);
+export function resumeAfterPause(raft: RaftState): void {
+  const maxElapsed = Math.max(0, raft.config.electionTicks - GRACE_TICKS);
+  raft.electionElapsed = Math.min(raft.electionElapsed, maxElapsed);
 }
 
 function tickElection(raft: RaftState): void {

@@ -37,14 +37,14 @@ export class AppliedIndex {
         this.#waiters = this.#waiters.filter((candidate) => candidate !== waiter);
         resolve(false);
       });
-      const settled = (settle: () => void): void => {
+      const finish = (settle: () => void): void => {
         timer.cancel();
         settle();
       };
       const waiter: Waiter = {
         index,
-        resolve: () => settled(() => resolve(true)),
-        reject: (error) => settled(() => reject(error)),
+        resolve: () => finish(() => resolve(true)),
+        reject: (error) => finish(() => reject(error)),
       };
       this.#waiters.push(waiter);
     });

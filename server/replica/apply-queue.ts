@@ -1,6 +1,6 @@
 import { EntryFailure } from "../apply/entry-failure.ts";
 import type { ConfOutcome, Fact, Outcome } from "../apply/outcome.ts";
-import type { Fetching, Needs } from "../mvcc/fetching.ts";
+import type { Fetching, FetchRequest } from "../mvcc/fetching.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
@@ -14,8 +14,8 @@ import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confchange.ts";
 import { EntryType, type ConfChange, type ConfChangeV2, type Entry } from "../proto/raft-message.ts";
 import type { AppliedIndex } from "./applied-index.ts";
-import { NodeTallies } from "./node-tallies.ts";
-import { nextTurn } from "../ports/pause.ts";
+import { NodeStats } from "./node-tallies.ts";
+import { nextIteration } from "../ports/pause.ts";
 import { APPLY_SLICE_MS } from "../scheduling/limits.ts";
 import { TimeSlice } from "../scheduling/time-slice.ts";
 import type { Proposals } from "./proposals.ts";
@@ -30,10 +30,10 @@ import type { StoreReader } from "./store/store-reader.ts";
  */
 const LARGE_ENTRY_BYTES = 64 * 1024;
 /** How many entries are applied between two readings of the clock. */
-const CLOCK_EVERY = 16;
+const ENTRIES_PER_CLOCK_CHECK = 16;
 
 /** An entry that is being applied. */
-interface Work {
+interface PendingEntry {
   readonly entry: Entry;
   /** Undefined for the empty entry that starts a new leader's term. */
   readonly request: InternalRaftRequest | undefined;
@@ -58,7 +58,7 @@ export interface ApplyQueueOptions {
    */
   readonly onEntryFailed: (index: Index, cause: unknown) => Promise<void>;
   readonly onFailure: (error: unknown) => void;
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
 }
 
 /**
@@ -67,7 +67,7 @@ export interface ApplyQueueOptions {
  */
 export class ApplyQueue {
   readonly #options: ApplyQueueOptions;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   readonly #batches = new Fifo<ApplyBatch>();
   readonly #batchSlice: TimeSlice;
   /** For the work within one large entry. */
@@ -79,7 +79,7 @@ export class ApplyQueue {
 
   constructor(options: ApplyQueueOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
     this.#prefetcher = new Prefetcher(options.replica, options.reader);
     this.#batchSlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
     this.#entrySlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
@@ -108,7 +108,7 @@ export class ApplyQueue {
   #run(): void {
     this.#isRunning = true;
     this.#drain().catch((error: unknown) => {
-      if (error instanceof DomainError && error.fault === "stopped") this.#end();
+      if (error instanceof DomainError && error.fault === "stopped") this.#markIdle();
       else this.#options.onFailure(error);
     });
   }
@@ -117,19 +117,19 @@ export class ApplyQueue {
   async #drain(): Promise<void> {
     const { clock, flusher, applied, onBatchApplied } = this.#options;
     this.#batchSlice.start();
-    let sinceLook = 0;
+    let sinceClockCheck = 0;
     for (let batch = this.#batches.peek(); batch !== undefined; batch = this.#batches.peek()) {
       for (const entry of batch.entries) {
         if (entry.index > applied.value) {
-          if ((entry.data?.length ?? 0) > LARGE_ENTRY_BYTES) await nextTurn(clock);
-          const rest = this.#apply(entry);
-          if (rest !== undefined) await rest;
+          if ((entry.data?.length ?? 0) > LARGE_ENTRY_BYTES) await nextIteration(clock);
+          const pending = this.#apply(entry);
+          if (pending !== undefined) await pending;
           applied.advanceTo(entry.index);
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
         if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush) await flusher.flush();
-        if (++sinceLook < CLOCK_EVERY) continue;
-        sinceLook = 0;
+        if (++sinceClockCheck < ENTRIES_PER_CLOCK_CHECK) continue;
+        sinceClockCheck = 0;
         if (this.#batchSlice.isOver) await this.#batchSlice.next();
       }
       this.#batches.take();
@@ -137,11 +137,11 @@ export class ApplyQueue {
       batch.done();
       onBatchApplied();
     }
-    this.#end();
+    this.#markIdle();
   }
 
   /** Marks the queue idle, because it is drained or the member is stopping. */
-  #end(): void {
+  #markIdle(): void {
     this.#batches.clear();
     this.#isRunning = false;
     for (const resolve of this.#idleWaiters.splice(0)) resolve();
@@ -156,28 +156,32 @@ export class ApplyQueue {
     if (entry.index <= this.#options.replica.machine.consistentIndex) return undefined;
     const nowMs = this.#options.clock.monotonicMs();
     try {
-      return this.#applyRequest({ entry, request: requestOf(entry), nowMs });
+      return this.#applyRequest({ entry, request: decodeRequest(entry), nowMs });
     } catch (error) {
-      return this.#passOver({ entry, request: undefined, nowMs }, error);
+      return this.#skipFailedEntry({ entry, request: undefined, nowMs }, error);
     }
   }
 
   /** Applies one request. Synchronous unless the entry is large or needs values that are not in memory. */
-  #applyRequest(work: Work): Promise<void> | undefined {
+  #applyRequest(work: PendingEntry): Promise<void> | undefined {
     const { entry, request, nowMs } = work;
     const applying = this.#options.replica.machine.apply(entry, request, { nowMs, isWaiting: this.#isWaiting(work) });
-    let step: IteratorResult<Needs, Outcome>;
+    let step: IteratorResult<FetchRequest, Outcome>;
     try {
       step = applying.next();
     } catch (error) {
-      return this.#passOver(work, error);
+      return this.#skipFailedEntry(work, error);
     }
-    if (!step.done) return this.#goOn(work, applying, step);
+    if (!step.done) return this.#continueApplying(work, applying, step);
     return this.#finish(work, step.value);
   }
 
   /** Finishes an entry that has yielded: fetches the records that it needs, and yields after each time slice. */
-  async #goOn(work: Work, applying: Fetching<Outcome>, first: IteratorResult<Needs, Outcome>): Promise<void> {
+  async #continueApplying(
+    work: PendingEntry,
+    applying: Fetching<Outcome>,
+    first: IteratorResult<FetchRequest, Outcome>,
+  ): Promise<void> {
     this.#entrySlice.start();
     let step = first;
     while (!step.done) {
@@ -187,64 +191,64 @@ export class ApplyQueue {
       try {
         step = applying.next(records);
       } catch (error) {
-        return this.#passOver(work, error);
+        return this.#skipFailedEntry(work, error);
       }
     }
     await this.#finish(work, step.value);
   }
 
-  async #fetch({ entry }: Work, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
+  async #fetch({ entry }: PendingEntry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
     const { entries } = must(this.#batches.peek(), "the entry belongs to the first batch");
     const [records] = await Promise.all([
       this.#options.reader.fetch(revisions),
-      this.#prefetcher.after(entry.index, entries),
+      this.#prefetcher.prefetchAfter(entry.index, entries),
     ]);
     return records;
   }
 
   /** Handles an entry that a bug keeps from applying. Later entries wait until the members agree to skip it. */
-  async #passOver(work: Work, error: unknown): Promise<void> {
+  async #skipFailedEntry(work: PendingEntry, error: unknown): Promise<void> {
     if (!(error instanceof EntryFailure)) throw error;
     await this.#options.onEntryFailed(work.entry.index, error.cause);
-    await this.#finish(work, this.#options.replica.machine.passOver(work.entry));
+    await this.#finish(work, this.#options.replica.machine.skipFailedEntry(work.entry));
   }
 
-  #isWaiting({ request }: Work): boolean {
-    const id = idOf(request);
+  #isWaiting({ request }: PendingEntry): boolean {
+    const id = requestId(request);
     return id !== 0n && this.#options.proposals.isWaiting(id);
   }
 
-  #finish(work: Work, outcome: Outcome): Promise<void> | undefined {
+  #finish(work: PendingEntry, outcome: Outcome): Promise<void> | undefined {
     const { replica, clock } = this.#options;
     const { request, nowMs } = work;
     const { changes, revision } = outcome;
-    if (request) this.#tallies.apply.onApplied(request, outcome.fault, clock.monotonicMs() - nowMs);
+    if (request) this.#stats.apply.onApplied(request, outcome.fault, clock.monotonicMs() - nowMs);
     const { watchHub } = replica.machine;
-    if (watchHub.isMuch(changes)) {
-      return this.#inSlices(watchHub.notifyInSlices(changes, revision)).then(() => {
-        this.#answer(work, outcome);
+    if (watchHub.needsSlices(changes)) {
+      return this.#runInSlices(watchHub.notifyInSlices(changes, revision)).then(() => {
+        this.#respond(work, outcome);
       });
     }
     watchHub.notify(changes, revision);
-    this.#answer(work, outcome);
+    this.#respond(work, outcome);
     return undefined;
   }
 
-  async #inSlices(work: Slices<void>): Promise<void> {
+  async #runInSlices(work: Slices<void>): Promise<void> {
     this.#entrySlice.start();
     while (work.next().done !== true) if (this.#entrySlice.isOver) await this.#entrySlice.next();
   }
 
-  #answer({ request }: Work, outcome: Outcome): void {
+  #respond({ request }: PendingEntry, outcome: Outcome): void {
     const { proposals } = this.#options;
-    const id = idOf(request);
+    const id = requestId(request);
     if (id !== 0n) proposals.settle(id, outcome);
-    this.#announce(outcome.facts);
+    this.#reportFacts(outcome.facts);
   }
 
-  #announce(facts: readonly Fact[]): void {
+  #reportFacts(facts: readonly Fact[]): void {
     if (facts.length === 0) return;
-    this.#tallies.onFacts(facts);
+    this.#stats.onFacts(facts);
     this.#options.onFacts(facts);
   }
 
@@ -256,7 +260,7 @@ export class ApplyQueue {
 }
 
 /** Decodes an entry's request; undefined for an empty entry. Throws an EntryFailure if the data is malformed. */
-function requestOf({ data }: Entry): InternalRaftRequest | undefined {
+function decodeRequest({ data }: Entry): InternalRaftRequest | undefined {
   if (data === undefined || data.length === 0) return undefined;
   try {
     return decodeEntryRequest(data);
@@ -265,6 +269,6 @@ function requestOf({ data }: Entry): InternalRaftRequest | undefined {
   }
 }
 
-function idOf(request: InternalRaftRequest | undefined): bigint {
+function requestId(request: InternalRaftRequest | undefined): bigint {
   return request?.header?.ID ?? request?.ID ?? 0n;
 }

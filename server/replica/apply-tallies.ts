@@ -2,25 +2,29 @@ import { Distribution, doublingBounds } from "../base/distribution.ts";
 import type { Fault } from "../base/domain-error.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { RangeRequest } from "../proto/gen/rpc_pb.js";
-import { OperationDurations, operationName, type OperationTally } from "./operation-durations.ts";
+import { OperationDurations, operationName, type OperationStats } from "./operation-durations.ts";
 
 /** etcd's default for --warning-apply-duration. */
 const SLOW_APPLY_MS = 100;
-const BOUNDS_S = doublingBounds(0.0001, 20);
+const BOUNDS_SECONDS = doublingBounds(0.0001, 20);
 
 /** Hears of everything that took longer than --warning-apply-duration. */
-export type OnSlow = (operation: string, tookMs: number, request: InternalRaftRequest | RangeRequest) => void;
+export type SlowRequestListener = (
+  operation: string,
+  tookMs: number,
+  request: InternalRaftRequest | RangeRequest,
+) => void;
 
 /** How long applying and reading took, by operation. */
-export class ApplyTallies {
+export class ApplyStats {
   readonly #slowMs: number;
-  readonly #onSlow: OnSlow;
-  readonly #applied = new OperationDurations(BOUNDS_S);
-  readonly rangeSucceeded = new Distribution(BOUNDS_S);
-  readonly rangeFailed = new Distribution(BOUNDS_S);
-  slow = 0;
+  readonly #onSlow: SlowRequestListener;
+  readonly #applied = new OperationDurations(BOUNDS_SECONDS);
+  readonly rangeSucceeded = new Distribution(BOUNDS_SECONDS);
+  readonly rangeFailed = new Distribution(BOUNDS_SECONDS);
+  slowCount = 0;
 
-  constructor(slowMs: number = SLOW_APPLY_MS, onSlow: OnSlow = () => undefined) {
+  constructor(slowMs: number = SLOW_APPLY_MS, onSlow: SlowRequestListener = () => undefined) {
     this.#slowMs = slowMs;
     this.#onSlow = onSlow;
   }
@@ -30,22 +34,22 @@ export class ApplyTallies {
     const operation = operationName(request);
     // As etcd sees it: a revision that is compacted is an answer.
     this.#applied.observe(operation, fault === undefined || fault === "compacted", tookMs);
-    this.#judge(operation, tookMs, request);
+    this.#reportIfSlow(operation, tookMs, request);
   }
 
-  onRange(request: RangeRequest, isAnswered: boolean, tookMs: number): void {
-    (isAnswered ? this.rangeSucceeded : this.rangeFailed).observe(tookMs / 1000);
-    this.#judge("Range", tookMs, request);
+  onRange(request: RangeRequest, hasSucceeded: boolean, tookMs: number): void {
+    (hasSucceeded ? this.rangeSucceeded : this.rangeFailed).observe(tookMs / 1000);
+    this.#reportIfSlow("Range", tookMs, request);
   }
 
   /** The operations that have been applied so far. */
-  get operations(): readonly OperationTally[] {
+  get operations(): readonly OperationStats[] {
     return this.#applied.all;
   }
 
-  #judge(operation: string, tookMs: number, request: InternalRaftRequest | RangeRequest): void {
+  #reportIfSlow(operation: string, tookMs: number, request: InternalRaftRequest | RangeRequest): void {
     if (tookMs <= this.#slowMs) return;
-    this.slow++;
+    this.slowCount++;
     this.#onSlow(operation, tookMs, request);
   }
 }

@@ -1,5 +1,5 @@
 import { create, isMessage, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { NOBODY, type Caller } from "../auth/caller.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../auth/caller.ts";
 import { InternalRaftRequestSchema } from "../proto/gen/raft_internal_pb.js";
 import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
 import { encodePutEntry, encodeTxnEntry, type EntryOrigin } from "../proto/entry-codec.ts";
@@ -9,15 +9,15 @@ export type Command = Omit<MessageInitShape<typeof InternalRaftRequestSchema>, "
 
 /** A command as the log holds it, in the name of whoever asks for it. */
 export function encodeCommand(command: Command, id: bigint, caller: Caller | undefined): Uint8Array {
-  const { username, revision } = caller ?? NOBODY;
+  const { username, revision } = caller ?? ANONYMOUS_CALLER;
   const authRevision = BigInt(revision);
-  const hot = encodeHot(command, { id, username, authRevision });
-  if (hot) return hot;
+  const encoded = tryFastEncode(command, { id, username, authRevision });
+  if (encoded) return encoded;
   const header = { ID: id, username, authRevision };
   return toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, { ...command, header }));
 }
 
-function encodeHot({ put, txn }: Command, origin: EntryOrigin): Uint8Array | undefined {
+function tryFastEncode({ put, txn }: Command, origin: EntryOrigin): Uint8Array | undefined {
   if (isMessage(put, PutRequestSchema)) return encodePutEntry(put, origin);
   return isMessage(txn, TxnRequestSchema) ? encodeTxnEntry(txn, origin) : undefined;
 }

@@ -1,5 +1,5 @@
 import { hexId, type NodeId } from "../base/ids.ts";
-import { isBefore, parseStored } from "../base/minor-version.ts";
+import { isBefore, parseStoredVersion } from "../base/minor-version.ts";
 import type { Fact } from "../apply/outcome.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../ports/log.ts";
@@ -13,7 +13,7 @@ import type { SpaceAlarm } from "./space-alarm.ts";
 /** How long a removed member goes on, so that its peers still hear what it has promised. */
 const REMOVED_GRACE_MS = 1000;
 
-export interface FactReactionsOptions {
+export interface ApplyEffectsOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
   readonly log: Pick<Log, "addMember" | "updateMember" | "removeMember">;
@@ -23,24 +23,24 @@ export interface FactReactionsOptions {
   readonly logger: Logger;
   readonly spaceAlarm: SpaceAlarm;
   /** The cluster has another version now; `isLower`: it is on its way back. */
-  readonly onClusterVersion: (isLower: boolean) => void;
+  readonly onClusterVersion: (isDowngrade: boolean) => void;
   /** The cluster has removed this member, a while ago. */
   readonly onSelfRemoved: () => void;
 }
 
 /** What follows outside the replicated state from what was applied to it. */
-export class FactReactions {
-  readonly #options: FactReactionsOptions;
+export class ApplyEffects {
+  readonly #options: ApplyEffectsOptions;
 
-  constructor(options: FactReactionsOptions) {
+  constructor(options: ApplyEffectsOptions) {
     this.#options = options;
   }
 
   onFacts(facts: readonly Fact[]): void {
-    for (const fact of facts) this.#on(fact);
+    for (const fact of facts) this.#handleFact(fact);
   }
 
-  #on(fact: Fact): void {
+  #handleFact(fact: Fact): void {
     const { selfId, replica, log, compactor, logins, logger, onClusterVersion } = this.#options;
     switch (fact.kind) {
       case "member-added":
@@ -64,7 +64,7 @@ export class FactReactions {
         break;
       case "cluster-version-changed":
         logger.info("updated cluster version", { from: fact.previous, to: fact.version });
-        onClusterVersion(isLower(fact.version, fact.previous));
+        onClusterVersion(isDowngrade(fact.version, fact.previous));
         break;
       case "auth-enabled":
         logger.info("enabled authentication");
@@ -76,8 +76,8 @@ export class FactReactions {
       case "logged-in":
         logins.add(fact.username, fact.token);
         break;
-      case "logins-ended":
-        logins.end(fact.username);
+      case "tokens-invalidated":
+        logins.revokeUser(fact.username);
         break;
       case "member-promoted":
       case "member-attributes-changed":
@@ -98,7 +98,7 @@ export class FactReactions {
   }
 }
 
-function isLower(version: string, previous: string | undefined): boolean {
-  const [to, from] = [parseStored(version), parseStored(previous ?? "")];
+function isDowngrade(version: string, previous: string | undefined): boolean {
+  const [to, from] = [parseStoredVersion(version), parseStoredVersion(previous ?? "")];
   return to !== undefined && from !== undefined && isBefore(to, from);
 }

@@ -1,15 +1,15 @@
 import { NO_NODE, type NodeId } from "../base/ids.ts";
 import type { PauseDetector } from "../consensus/pause-detector.ts";
-import type { Asker } from "./proposals.ts";
+import type { RequestContext } from "./proposals.ts";
 
 /** For tests: nothing was missed. */
-const ALWAYS_CURRENT: Pick<PauseDetector, "isCurrent" | "look"> = { isCurrent: true, look: () => undefined };
+const ALWAYS_CURRENT: Pick<PauseDetector, "isCurrent" | "check"> = { isCurrent: true, check: () => undefined };
 
 /** Who leads, as this member sees it, and who wants to know when that changes. */
 export class Leadership {
   /** Asks for what is a leader's to do: it is not begun once another member may lead. */
-  readonly asker: Asker;
-  readonly #pauseDetector: Pick<PauseDetector, "isCurrent" | "look">;
+  readonly context: RequestContext;
+  readonly #pauseDetector: Pick<PauseDetector, "isCurrent" | "check">;
   #leader: NodeId = NO_NODE;
   #isLeader = false;
   #changes = 0;
@@ -19,10 +19,10 @@ export class Leadership {
 
   constructor(pauseDetector = ALWAYS_CURRENT) {
     this.#pauseDetector = pauseDetector;
-    const isInOffice = (): boolean => this.isInOffice;
-    this.asker = {
+    const isConfirmedLeader = (): boolean => this.isConfirmedLeader;
+    this.context = {
       get isCancelled() {
-        return !isInOffice();
+        return !isConfirmedLeader();
       },
     };
   }
@@ -39,7 +39,7 @@ export class Leadership {
    * Whether this member leads and the cluster has confirmed it since it came to office, and since it last stood still. What
    * a leader does because it is due (expiry, compaction, checks) it does only then.
    */
-  get isInOffice(): boolean {
+  get isConfirmedLeader(): boolean {
     return this.#isLeader && this.#pauseDetector.isCurrent;
   }
 
@@ -49,7 +49,7 @@ export class Leadership {
   }
 
   get leaderlessSinceMs(): number | undefined {
-    this.#pauseDetector.look();
+    this.#pauseDetector.check();
     return this.#leaderlessSinceMs;
   }
 
@@ -60,8 +60,8 @@ export class Leadership {
   }
 
   /** This member could not have heard of a leader for so long: that time does not count. */
-  afterStandstill(stoodMs: number): void {
-    if (this.#leaderlessSinceMs !== undefined) this.#leaderlessSinceMs += stoodMs;
+  afterPause(pausedMs: number): void {
+    if (this.#leaderlessSinceMs !== undefined) this.#leaderlessSinceMs += pausedMs;
   }
 
   update(leader: NodeId, isLeader: boolean, nowMs: number): void {

@@ -7,9 +7,9 @@ import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { LeaseTimeToLive, PeerCalls } from "../ports/network.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import type { Leadership } from "./leadership.ts";
-import { NodeTallies } from "./node-tallies.ts";
+import { NodeStats } from "./node-tallies.ts";
 import { pause } from "../ports/pause.ts";
-import type { Asker } from "./proposals.ts";
+import type { RequestContext } from "./proposals.ts";
 import type { Command } from "./command.ts";
 import type { WorkQueue } from "../scheduling/work-queue.ts";
 import type { Replica } from "../volume/replica.ts";
@@ -24,9 +24,9 @@ const APPLY_TIMEOUT_MS = 1000;
 /** How long one question to the leader may take: it may wait for what is committed to be applied. */
 const ATTEMPT_TIMEOUT_MS = 2 * APPLY_TIMEOUT_MS;
 /** How long a keep-alive waits for a lease that has expired to be revoked, or for a leader. */
-const WAIT_STEP_MS = 50;
+const POLL_MS = 50;
 /** The same where the leader has said that it has to wait: thousands may expire at once, and ask through few connections. */
-const EXPIRED_STEP_MS = 500;
+const EXPIRED_RETRY_MS = 500;
 
 /** Asking again would not change it, or would make it worse. */
 const FINAL_FAULTS: ReadonlySet<Fault> = new Set(["lease-not-found", "too-many-requests"]);
@@ -47,8 +47,8 @@ export interface LeaseExpiryOptions {
   readonly hasCheckpoints: boolean;
   /** A lease that is known is renewed without waiting for what is committed to be applied. */
   readonly hasFastKeepAlive?: boolean;
-  readonly propose: (command: Command, caller?: Caller, asker?: Asker) => Promise<unknown>;
-  readonly tallies?: NodeTallies | undefined;
+  readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<unknown>;
+  readonly stats?: NodeStats | undefined;
 }
 
 /** Expires leases on the leader. Other members forward keep-alives and TTL requests to the leader. */
@@ -57,11 +57,11 @@ export class LeaseExpiry {
   readonly #timer: Timer;
   /** When the leases got their time anew. */
   #promotedMs = 0;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
 
   constructor(options: LeaseExpiryOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
     options.leadership.onChange(() => {
       this.onLeadership();
     });
@@ -82,11 +82,11 @@ export class LeaseExpiry {
     if (leadership.isLeader && !lessor.isPrimary) {
       this.#promotedMs = clock.monotonicMs();
       lessor.promote(this.#promotedMs, electionTimeoutMs);
-      void this.#scheduleInherited();
+      void this.#scheduleInheritedLeases();
     } else if (!leadership.isLeader && lessor.isPrimary) lessor.demote();
   }
 
-  async #scheduleInherited(): Promise<void> {
+  async #scheduleInheritedLeases(): Promise<void> {
     const { replica, workQueue } = this.#options;
     const { lessor } = replica.machine;
     while (lessor.hasUnscheduled) {
@@ -102,10 +102,10 @@ export class LeaseExpiry {
   }
 
   /** Seconds that the lease has again. Faults: lease-not-found, timeout, no-leader. */
-  async renew(id: LeaseId, asker: Asker): Promise<number> {
-    return this.#atLeader(
-      asker,
-      () => this.#renewNow(id, asker, () => pause(this.#options.clock, WAIT_STEP_MS)),
+  async renew(id: LeaseId, context: RequestContext): Promise<number> {
+    return this.#runOnLeader(
+      context,
+      () => this.#renewNow(id, context, () => pause(this.#options.clock, POLL_MS)),
       (urls, timeoutMs) => this.#options.calls.renewLease(urls, id, timeoutMs),
     );
   }
@@ -114,22 +114,22 @@ export class LeaseExpiry {
    * As `renew`, for another member, on the leader only. An expired lease is still there until it is revoked: whoever asks does so again
    * later, and does not keep others from asking. Faults: not-primary-lessor, timeout-wait-applied.
    */
-  async renewHere(id: LeaseId, asker: Asker): Promise<number> {
-    return this.#renewNow(id, asker, () => Promise.reject(new DomainError("timeout-wait-applied")));
+  async renewAsLeader(id: LeaseId, context: RequestContext): Promise<number> {
+    return this.#renewNow(id, context, () => Promise.reject(new DomainError("timeout-wait-applied")));
   }
 
   /** `onExpired` is waited for before a lease that has expired is looked at again. */
-  async #renewNow(id: LeaseId, asker: Asker, onExpired: () => Promise<void>): Promise<number> {
+  async #renewNow(id: LeaseId, context: RequestContext, onExpired: () => Promise<void>): Promise<number> {
     const { replica, clock, propose, leadership, hasCheckpoints, hasFastKeepAlive } = this.#options;
     for (;;) {
-      if (asker.isCancelled) throw new DomainError("canceled");
+      if (context.isCancelled) throw new DomainError("canceled");
       const isFast =
-        hasFastKeepAlive === true && leadership.isInOffice && replica.machine.lessor.lookup(id) !== undefined;
-      if (!isFast) await this.#inOffice(id);
+        hasFastKeepAlive === true && leadership.isConfirmedLeader && replica.machine.lessor.lookup(id) !== undefined;
+      if (!isFast) await this.#waitUntilAuthoritative(id);
       const renewal = replica.machine.lessor.renew(id, clock.monotonicMs());
       switch (renewal.kind) {
         case "renewed":
-          this.#tallies.leases.renewed++;
+          this.#stats.leases.renewed++;
           // The checkpoint would otherwise shorten the lease again after the next change of leader.
           if (renewal.hadCheckpoint && hasCheckpoints) {
             await propose({ leaseCheckpoint: { checkpoints: [{ ID: id, remainingTTL: 0n }] } });
@@ -145,18 +145,18 @@ export class LeaseExpiry {
     }
   }
 
-  async timeToLive(id: LeaseId, keys: boolean, asker: Asker): Promise<LeaseTimeToLive> {
-    return this.#atLeader(
-      asker,
-      () => this.timeToLiveHere(id, keys),
+  async timeToLive(id: LeaseId, keys: boolean, context: RequestContext): Promise<LeaseTimeToLive> {
+    return this.#runOnLeader(
+      context,
+      () => this.timeToLiveAsLeader(id, keys),
       (urls, timeoutMs) => this.#options.calls.leaseTimeToLive(urls, id, keys, timeoutMs),
     );
   }
 
   /** As `timeToLive`, on the leader only. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied. */
-  async timeToLiveHere(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
+  async timeToLiveAsLeader(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
     const { replica, clock, workQueue } = this.#options;
-    await this.#inOffice(id);
+    await this.#waitUntilAuthoritative(id);
     if (withKeys) while (replica.machine.lessor.isChanging) await workQueue.next();
     const { lessor } = replica.machine;
     if (!lessor.isPrimary) throw new DomainError("not-primary-lessor");
@@ -176,11 +176,11 @@ export class LeaseExpiry {
    * knows every lease that somebody was granted. Fault: lease-not-found, which ends the owner's renewals for good. A leader that is
    * cut off does not know for an election timeout that another one leads and grants leases, so a quorum has to confirm that.
    */
-  async #inOffice(id: LeaseId): Promise<void> {
+  async #waitUntilAuthoritative(id: LeaseId): Promise<void> {
     const { leadership, applied, committed, catchUp, clock, replica } = this.#options;
-    while (!leadership.isInOffice) {
+    while (!leadership.isConfirmedLeader) {
       if (!leadership.isLeader) throw new DomainError("not-primary-lessor");
-      await pause(clock, WAIT_STEP_MS);
+      await pause(clock, POLL_MS);
     }
     const isApplied = await applied.atLeastWithin(committed(), APPLY_TIMEOUT_MS, clock);
     if (!isApplied) throw new DomainError("timeout-wait-applied");
@@ -191,60 +191,61 @@ export class LeaseExpiry {
   }
 
   /** Does it here or at the leader, going after the leader while it moves, until the request times out. */
-  async #atLeader<T>(
-    asker: Asker,
-    here: () => Promise<T>,
-    there: (peerUrls: readonly string[], timeoutMs: number) => Promise<T>,
+  async #runOnLeader<T>(
+    context: RequestContext,
+    runLocally: () => Promise<T>,
+    forward: (peerUrls: readonly string[], timeoutMs: number) => Promise<T>,
   ): Promise<T> {
     const { leadership, replica, clock, requestTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
-      let waitMs = WAIT_STEP_MS;
+      let waitMs = POLL_MS;
       try {
-        if (leadership.isLeader) return await here();
+        if (leadership.isLeader) return await runLocally();
         const leader = leadership.leader === NO_NODE ? undefined : replica.machine.membership.member(leadership.leader);
         const timeoutMs = deadlineMs - clock.monotonicMs();
         // A leader that stands still says nothing, and the lease may not live until it does: the next one is asked instead.
         if (leader && timeoutMs > 0) {
-          return await this.#whileItLeads(there(leader.peerUrls, Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS)));
+          return await this.#rejectOnLeaderChange(forward(leader.peerUrls, Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS)));
         }
       } catch (error) {
         // Another leader, or the same one a little later, may say something else. Anything that is neither is a bug.
-        const mayPass = error instanceof DomainError ? !FINAL_FAULTS.has(error.fault) : error instanceof PeerCallError;
-        if (!mayPass) throw error;
-        if (error instanceof DomainError && error.fault === "timeout-wait-applied") waitMs = EXPIRED_STEP_MS;
+        const isTransient =
+          error instanceof DomainError ? !FINAL_FAULTS.has(error.fault) : error instanceof PeerCallError;
+        if (!isTransient) throw error;
+        if (error instanceof DomainError && error.fault === "timeout-wait-applied") waitMs = EXPIRED_RETRY_MS;
       }
-      if (asker.isCancelled) throw new DomainError("canceled");
+      if (context.isCancelled) throw new DomainError("canceled");
       if (clock.monotonicMs() >= deadlineMs) throw new DomainError("timeout");
       await pause(clock, waitMs);
     }
   }
 
   /** The answer of a leader; rejects with leader-changed as soon as another one leads. */
-  #whileItLeads<T>(answer: Promise<T>): Promise<T> {
+  #rejectOnLeaderChange<T>(response: Promise<T>): Promise<T> {
     const { leadership } = this.#options;
-    const asked = leadership.leader;
+    const originalLeader = leadership.leader;
     return new Promise<T>((resolve, reject) => {
       const stopListening = leadership.onChange(() => {
-        if (leadership.leader === asked || leadership.leader === NO_NODE) return;
+        if (leadership.leader === originalLeader || leadership.leader === NO_NODE) return;
         stopListening();
         reject(new DomainError("leader-changed"));
       });
-      answer.finally(stopListening).then(resolve, reject);
+      response.finally(stopListening).then(resolve, reject);
     });
   }
 
   #revokeExpired(): void {
     const { replica, leadership, clock, propose } = this.#options;
     const { auth, lessor } = replica.machine;
-    if (!leadership.isInOffice || !lessor.isPrimary) return;
+    if (!leadership.isConfirmedLeader || !lessor.isPrimary) return;
     // Revoking deletes keys, so with auth on somebody has to answer for it.
     const caller = auth.isEnabled ? { username: ROOT, revision: auth.revision } : undefined;
     for (const id of lessor.expired(clock.monotonicMs(), REVOKES_PER_TICK)) {
       // One that fails is reported as expired again a little later.
-      propose({ leaseRevoke: { ID: id } }, caller, leadership.asker).then(
+      propose({ leaseRevoke: { ID: id } }, caller, leadership.context).then(
         () => {
-          this.#tallies.leases.expired++;
+          this.#stats.leases.expired++;
         },
         () => undefined,
       );
@@ -253,13 +254,13 @@ export class LeaseExpiry {
 
   #checkpoint(): void {
     const { replica, leadership, clock, propose } = this.#options;
-    if (!leadership.isInOffice) return;
+    if (!leadership.isConfirmedLeader) return;
     const due = replica.machine.lessor.checkpoints(clock.monotonicMs(), CHECKPOINTS_PER_ENTRY);
     if (due.length === 0) return;
     const checkpoints = due.map(({ id, remainingTtlSeconds }) => ({
       ID: id,
       remainingTTL: BigInt(remainingTtlSeconds),
     }));
-    propose({ leaseCheckpoint: { checkpoints } }, undefined, leadership.asker).catch(() => undefined);
+    propose({ leaseCheckpoint: { checkpoints } }, undefined, leadership.context).catch(() => undefined);
   }
 }

@@ -19,7 +19,7 @@ export class Logins {
   readonly #tokens: SimpleTokens;
   #waiting = 0;
   /** Time in which nobody could use a token. */
-  #stoodMs = 0;
+  #pausedMs = 0;
 
   constructor(options: LoginsOptions) {
     this.#options = options;
@@ -31,12 +31,12 @@ export class Logins {
   }
 
   /** The process has stood still: that time does not count. */
-  afterStandstill(stoodMs: number): void {
-    this.#stoodMs += stoodMs;
+  afterPause(pausedMs: number): void {
+    this.#pausedMs += pausedMs;
   }
 
   /** The user's password is another one now, or the user is gone. */
-  end(username: string): void {
+  revokeUser(username: string): void {
     this.#tokens.dropUser(username);
   }
 
@@ -54,7 +54,7 @@ export class Logins {
   }
 
   #nowMs(): number {
-    return this.#options.clock.monotonicMs() - this.#stoodMs;
+    return this.#options.clock.monotonicMs() - this.#pausedMs;
   }
 
   async #whenApplied(token: string, index: number): Promise<string | undefined> {

@@ -1,30 +1,30 @@
 import { Distribution, doublingBounds } from "../base/distribution.ts";
 import type { Fact } from "../apply/outcome.ts";
-import { MvccTallies } from "../mvcc/mvcc-tallies.ts";
-import { ConsensusTallies } from "../consensus/consensus-tallies.ts";
-import { DISK_BOUNDS_S, LogTallies } from "../consensus/log-tallies.ts";
-import { ApplyTallies, type OnSlow } from "./apply-tallies.ts";
+import { MvccStats } from "../mvcc/mvcc-tallies.ts";
+import { ConsensusStats } from "../consensus/consensus-tallies.ts";
+import { DISK_BOUNDS_S, LogStats } from "../consensus/log-tallies.ts";
+import { ApplyStats, type SlowRequestListener } from "./apply-tallies.ts";
 import { OperationDurations } from "./operation-durations.ts";
 
-const LATENCY_BOUNDS_S = doublingBounds(0.001, 14);
+const LATENCY_BOUNDS_SECONDS = doublingBounds(0.001, 14);
 
-export interface NodeTalliesOptions {
+export interface NodeStatsOptions {
   /** A monotonic clock in milliseconds; without one nothing takes any time. */
   readonly nowMs?: (() => number) | undefined;
   /** Applying or reading that takes longer is slow (etcd's --warning-apply-duration). */
   readonly slowApplyMs?: number | undefined;
-  readonly onSlowApply?: OnSlow | undefined;
+  readonly onSlowApply?: SlowRequestListener | undefined;
 }
 
 /**
  * What a member has done since its process started, in plain numbers: the parts count, and whoever shows the metrics gives
  * the numbers their names. They outlive the replicated state, which a snapshot replaces.
  */
-export class NodeTallies {
+export class NodeStats {
   readonly #nowMs: () => number;
-  readonly mvcc = new MvccTallies();
-  readonly apply: ApplyTallies;
-  readonly log = new LogTallies();
+  readonly mvcc = new MvccStats();
+  readonly apply: ApplyStats;
+  readonly log = new LogStats();
   readonly disk = {
     commitSeconds: new Distribution(DISK_BOUNDS_S),
     /** The part of a commit that the store takes. */
@@ -50,7 +50,7 @@ export class NodeTallies {
     indexPauseMs: new Distribution(doublingBounds(0.5, 14)),
     rowsPauseMs: new Distribution(doublingBounds(1, 13)),
   };
-  readonly consensus = new ConsensusTallies();
+  readonly consensus = new ConsensusStats();
   readonly leases = {
     granted: 0,
     revoked: 0,
@@ -61,24 +61,24 @@ export class NodeTallies {
   };
   readonly watches = { streams: 0, sentEvents: 0, pendingEvents: 0 };
   /** From the arrival of a request to its outcome. */
-  readonly requests = new OperationDurations(LATENCY_BOUNDS_S);
+  readonly requests = new OperationDurations(LATENCY_BOUNDS_SECONDS);
   /** How long it takes to hand responses to watch streams. */
   readonly watchSending = {
-    eventsSeconds: new Distribution(LATENCY_BOUNDS_S),
-    perEventSeconds: new Distribution(LATENCY_BOUNDS_S),
-    controlSeconds: new Distribution(LATENCY_BOUNDS_S),
-    progressSeconds: new Distribution(LATENCY_BOUNDS_S),
+    eventsSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+    perEventSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+    controlSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+    progressSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
   };
   readonly health = {
     successes: 0,
     failures: 0,
     /** By probe and check. */
-    checks: new Map<string, HealthCheckTally>(),
+    checks: new Map<string, HealthCheckStats>(),
   };
 
-  constructor({ nowMs = () => 0, slowApplyMs, onSlowApply }: NodeTalliesOptions = {}) {
+  constructor({ nowMs = () => 0, slowApplyMs, onSlowApply }: NodeStatsOptions = {}) {
     this.#nowMs = nowMs;
-    this.apply = new ApplyTallies(slowApplyMs, onSlowApply);
+    this.apply = new ApplyStats(slowApplyMs, onSlowApply);
   }
 
   /** Runs a task and observes the seconds that it took, unless it failed. */
@@ -126,16 +126,16 @@ export class NodeTallies {
   onCheck(probe: string, name: string, isHealthy: boolean): void {
     const { checks } = this.health;
     const key = `${probe}/${name}`;
-    const tally = checks.get(key) ?? { probe, name, isHealthy, successes: 0, failures: 0 };
-    checks.set(key, tally);
-    tally.isHealthy = isHealthy;
-    if (isHealthy) tally.successes++;
-    else tally.failures++;
+    const check = checks.get(key) ?? { probe, name, isHealthy, successes: 0, failures: 0 };
+    checks.set(key, check);
+    check.isHealthy = isHealthy;
+    if (isHealthy) check.successes++;
+    else check.failures++;
   }
 }
 
 /** What one check of one probe has found. */
-export interface HealthCheckTally {
+export interface HealthCheckStats {
   readonly probe: string;
   readonly name: string;
   isHealthy: boolean;

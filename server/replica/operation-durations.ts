@@ -1,10 +1,10 @@
 import { Distribution } from "../base/distribution.ts";
 
 /** Fields of a request that say nothing of what is asked for. */
-const NO_OPERATION = new Set(["$typeName", "$unknown", "header", "ID"]);
+const NON_OPERATION_FIELDS = new Set(["$typeName", "$unknown", "header", "ID"]);
 
 /** How long one kind of operation took, in seconds. */
-export interface OperationTally {
+export interface OperationStats {
   readonly operation: string;
   readonly succeeded: Distribution;
   readonly failed: Distribution;
@@ -13,27 +13,27 @@ export interface OperationTally {
 /** Durations by operation and outcome. */
 export class OperationDurations {
   readonly #boundsSeconds: readonly number[];
-  readonly #tallies = new Map<string, OperationTally>();
+  readonly #stats = new Map<string, OperationStats>();
 
   constructor(boundsSeconds: readonly number[]) {
     this.#boundsSeconds = boundsSeconds;
   }
 
   /** The operations that have been observed so far. */
-  get all(): readonly OperationTally[] {
-    return [...this.#tallies.values()];
+  get all(): readonly OperationStats[] {
+    return [...this.#stats.values()];
   }
 
   observe(operation: string, hasSucceeded: boolean, tookMs: number): void {
-    const { succeeded, failed } = this.#tallies.get(operation) ?? this.#add(operation);
+    const { succeeded, failed } = this.#stats.get(operation) ?? this.#add(operation);
     (hasSucceeded ? succeeded : failed).observe(tookMs / 1000);
   }
 
-  #add(operation: string): OperationTally {
+  #add(operation: string): OperationStats {
     const bounds = this.#boundsSeconds;
-    const tally = { operation, succeeded: new Distribution(bounds), failed: new Distribution(bounds) };
-    this.#tallies.set(operation, tally);
-    return tally;
+    const entry = { operation, succeeded: new Distribution(bounds), failed: new Distribution(bounds) };
+    this.#stats.set(operation, entry);
+    return entry;
   }
 }
 
@@ -42,7 +42,7 @@ export function operationName(request: { readonly put?: unknown; readonly txn?: 
   if (request.put !== undefined) return "Put";
   if (request.txn !== undefined) return "Txn";
   for (const [field, value] of Object.entries(request)) {
-    if (value === undefined || NO_OPERATION.has(field)) continue;
+    if (value === undefined || NON_OPERATION_FIELDS.has(field)) continue;
     return field.charAt(0).toUpperCase() + field.slice(1);
   }
   return "unknown";

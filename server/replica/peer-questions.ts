@@ -2,19 +2,19 @@ import { DomainError } from "../base/domain-error.ts";
 import type { NodeId } from "../base/ids.ts";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import type { RemoteMember } from "../ports/network.ts";
-import type { PeerQuestions } from "../ports/peer-handlers.ts";
+import type { PeerRequestHandlers } from "../ports/peer-handlers.ts";
 import type { Replica } from "../volume/replica.ts";
 import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
 import type { Hashing } from "./integrity/hashing.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { MemberChanges } from "./members/member-changes.ts";
 
-export interface PeerQuestionsOptions {
+export interface PeerRequestHandlersOptions {
   readonly replica: Replica;
   readonly hashing: Hashing;
   readonly failureCheck: ApplyFailureCheck;
   /** Who the members are before the log tells it. */
-  readonly founders: readonly RemoteMember[];
+  readonly initialMembers: readonly RemoteMember[];
   /** These ask the peers themselves, so they are there a little later. */
   readonly leases: () => LeaseExpiry;
   readonly changes: () => MemberChanges;
@@ -22,11 +22,11 @@ export interface PeerQuestionsOptions {
 }
 
 /** What the replicated state answers to peers. */
-export function peerQuestions(options: PeerQuestionsOptions): PeerQuestions {
+export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): PeerRequestHandlers {
   const { replica } = options;
   const membership = () => replica.machine.membership;
   return {
-    members: async () => membersOf(options),
+    members: async () => currentMembers(options),
     version: async () => ({
       etcdserver: replica.machine.compatibility.version,
       etcdcluster: membership().clusterVersion ?? "not_decided",
@@ -37,13 +37,13 @@ export function peerQuestions(options: PeerQuestionsOptions): PeerQuestions {
       await options.linearizable();
       return membership().downgrade.isEnabled;
     },
-    renewLease: (id, asker) => options.leases().renewHere(id, asker),
-    leaseTimeToLive: (id, keys) => options.leases().timeToLiveHere(id, keys),
-    async promote(id: NodeId, asker) {
-      await options.changes().promote(id, asker);
-      return membersOf(options);
+    renewLease: (id, context) => options.leases().renewAsLeader(id, context),
+    leaseTimeToLive: (id, keys) => options.leases().timeToLiveAsLeader(id, keys),
+    async promote(id: NodeId, context) {
+      await options.changes().promote(id, context);
+      return currentMembers(options);
     },
-    entryOutcome: async (index) => options.failureCheck.answer(index),
+    entryOutcome: async (index) => options.failureCheck.reportOutcome(index),
     async hashKv(revision) {
       const { mvcc } = replica.machine;
       if (revision > mvcc.currentRevision) throw new DomainError("future-revision");
@@ -58,7 +58,7 @@ export function peerQuestions(options: PeerQuestionsOptions): PeerQuestions {
   };
 }
 
-function membersOf({ replica, founders }: PeerQuestionsOptions): readonly RemoteMember[] {
+function currentMembers({ replica, initialMembers }: PeerRequestHandlersOptions): readonly RemoteMember[] {
   const { members } = replica.machine.membership;
-  return members.length > 0 ? members : founders;
+  return members.length > 0 ? members : initialMembers;
 }

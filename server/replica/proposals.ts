@@ -2,7 +2,7 @@ import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { must } from "../base/assert.ts";
 import { ChurnMap } from "../base/churn-map.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
-import { ConsensusTallies } from "../consensus/consensus-tallies.ts";
+import { ConsensusStats } from "../consensus/consensus-tallies.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
 import type { OperationDurations } from "./operation-durations.ts";
@@ -22,7 +22,7 @@ export const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
 const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 
 /** The context of a request. Once it is canceled, the caller has seen a failure, and no work may start for it. */
-export interface Asker {
+export interface RequestContext {
   readonly isCancelled: boolean;
   /** The consumer of the response, if the request came from a client. */
   readonly consumer?: ResponseConsumer | undefined;
@@ -31,14 +31,14 @@ export interface Asker {
 }
 
 /** The context of the member's own work, which is never canceled. */
-export const MEMBER_ITSELF: Asker = { isCancelled: false };
+export const INTERNAL_CONTEXT: RequestContext = { isCancelled: false };
 
 interface Waiter<Outcome> {
   readonly id: bigint;
   readonly operation: string;
   /** The encoded request, as the log entry will carry it. */
   readonly data: Uint8Array;
-  readonly asker: Asker;
+  readonly context: RequestContext;
   readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: Error) => void;
   readonly deadlineMs: number;
@@ -56,13 +56,13 @@ export interface ProposalsOptions {
    */
   readonly onQueued: () => void;
   /** Called when a proposal that Raft has already accepted times out or is canceled. */
-  readonly onGivenUp: () => void;
+  readonly onAbandoned: () => void;
   /** The fault for a proposal that timed out. It depends on whether the member has a leader. */
   readonly timeoutFault: () => Fault;
   /** Whether lease revocations are still accepted at up to twice the usual apply lag. */
   readonly prefersRevocations?: boolean;
   readonly durations?: OperationDurations | undefined;
-  readonly tallies?: ConsensusTallies | undefined;
+  readonly stats?: ConsensusStats | undefined;
 }
 
 /**
@@ -74,17 +74,17 @@ export interface ProposalsOptions {
 export class Proposals<Outcome> implements ProposalSource {
   readonly #options: ProposalsOptions;
   #waiters = new ChurnMap<bigint, Waiter<Outcome>>();
-  readonly #tallies: ConsensusTallies;
+  readonly #stats: ConsensusStats;
   #queue: Waiter<Outcome>[] = [];
   #queuedBytes = 0;
   #sweep: Timer | undefined;
   /** The fault with which all proposals are rejected after `fail`. */
-  #end: Fault | undefined;
+  #failure: Fault | undefined;
 
   constructor(options: ProposalsOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new ConsensusTallies();
-    this.#tallies.pendingProposals = () => this.#waiters.size;
+    this.#stats = options.stats ?? new ConsensusStats();
+    this.#stats.pendingProposals = () => this.#waiters.size;
   }
 
   get pending(): number {
@@ -95,15 +95,19 @@ export class Proposals<Outcome> implements ProposalSource {
    * Proposes the bytes that `encode` produces for a new request ID. Resolves with the outcome of applying the entry,
    * and rejects on a timeout. If `asker` is canceled while the proposal is queued, it is never submitted.
    */
-  propose(encode: (id: bigint) => Uint8Array, asker: Asker = MEMBER_ITSELF, operation = "unknown"): Promise<Outcome> {
-    const refusal = this.#refusal(operation);
-    if (refusal !== undefined) return Promise.reject(new DomainError(refusal));
+  propose(
+    encode: (id: bigint) => Uint8Array,
+    context: RequestContext = INTERNAL_CONTEXT,
+    operation = "unknown",
+  ): Promise<Outcome> {
+    const fault = this.#rejectionFault(operation);
+    if (fault !== undefined) return Promise.reject(new DomainError(fault));
     const id = this.#options.nextId();
     const bytes = encode(id);
     if (bytes.length > this.#options.maxRequestBytes) return Promise.reject(new DomainError("request-too-large"));
     return new Promise<Outcome>((resolve, reject) => {
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.timeoutMs;
-      const waiter = { id, operation, data: bytes, asker, resolve, reject, deadlineMs };
+      const waiter = { id, operation, data: bytes, context, resolve, reject, deadlineMs };
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
@@ -122,7 +126,7 @@ export class Proposals<Outcome> implements ProposalSource {
    * it returns to the front of the queue.
    */
   nextBatch(): ProposalBatch | undefined {
-    this.#giveUpUnwanted();
+    this.#rejectStaleQueued();
     let count = 0;
     let bytes = 0;
     for (; count < this.#queue.length && bytes < MAX_BATCH_BYTES; count++)
@@ -155,7 +159,7 @@ export class Proposals<Outcome> implements ProposalSource {
 
   /** Rejects all pending and future proposals with the fault. */
   fail(fault: Fault): void {
-    this.#end = fault;
+    this.#failure = fault;
     for (const waiter of this.#waiters.values()) waiter.reject(new DomainError(fault));
     this.#waiters = new ChurnMap();
     this.#queue = [];
@@ -169,8 +173,8 @@ export class Proposals<Outcome> implements ProposalSource {
     durations?.observe(operation, isApplied, clock.monotonicMs() - (deadlineMs - timeoutMs));
   }
 
-  #refusal(operation: string): Fault | undefined {
-    if (this.#end !== undefined) return this.#end;
+  #rejectionFault(operation: string): Fault | undefined {
+    if (this.#failure !== undefined) return this.#failure;
     const isFull = this.#queue.length >= MAX_QUEUED_PROPOSALS || this.#queuedBytes >= MAX_QUEUED_BYTES;
     const { applyLag, prefersRevocations = false } = this.#options;
     const maxLag = prefersRevocations && operation === "LeaseRevoke" ? 2 * MAX_APPLY_LAG : MAX_APPLY_LAG;
@@ -178,30 +182,30 @@ export class Proposals<Outcome> implements ProposalSource {
   }
 
   /** Removes the proposals that are canceled or past their deadline from the queue, and rejects them. */
-  #giveUpUnwanted(): void {
+  #rejectStaleQueued(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const isWanted = (waiter: Waiter<Outcome>): boolean => waiter.deadlineMs > nowMs && !waiter.asker.isCancelled;
-    if (this.#queue.every(isWanted)) return;
+    const isLive = (waiter: Waiter<Outcome>): boolean => waiter.deadlineMs > nowMs && !waiter.context.isCancelled;
+    if (this.#queue.every(isLive)) return;
     for (const waiter of this.#queue) {
-      if (isWanted(waiter)) continue;
+      if (isLive(waiter)) continue;
       this.#queuedBytes -= waiter.data.length;
-      this.#giveUp(waiter, waiter.asker.isCancelled ? "canceled" : this.#options.timeoutFault());
+      this.#reject(waiter, waiter.context.isCancelled ? "canceled" : this.#options.timeoutFault());
     }
-    this.#queue = this.#queue.filter(isWanted);
+    this.#queue = this.#queue.filter(isLive);
   }
 
   /** Rejects expired and canceled proposals that Raft has already accepted. Their entries may still commit. */
-  #giveUpLate(): void {
+  #rejectStaleAccepted(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const waiter of this.#waiters.values()) {
-      if (waiter.deadlineMs <= nowMs) this.#giveUp(waiter, this.#options.timeoutFault());
-      else if (waiter.asker.isCancelled) this.#giveUp(waiter, "canceled");
+      if (waiter.deadlineMs <= nowMs) this.#reject(waiter, this.#options.timeoutFault());
+      else if (waiter.context.isCancelled) this.#reject(waiter, "canceled");
     }
   }
 
-  #giveUp(waiter: Waiter<Outcome>, fault: Fault): void {
+  #reject(waiter: Waiter<Outcome>, fault: Fault): void {
     if (!this.#waiters.delete(waiter.id)) return;
-    this.#tallies.failedProposals++;
+    this.#stats.failedProposals++;
     this.#observe(waiter, false);
     waiter.reject(new DomainError(fault));
   }
@@ -210,10 +214,10 @@ export class Proposals<Outcome> implements ProposalSource {
   #armSweep(): void {
     this.#sweep ??= this.#options.clock.after(SWEEP_MS, () => {
       this.#sweep = undefined;
-      this.#giveUpUnwanted();
-      const before = this.#waiters.size;
-      this.#giveUpLate();
-      if (this.#waiters.size < before) this.#options.onGivenUp();
+      this.#rejectStaleQueued();
+      const countBefore = this.#waiters.size;
+      this.#rejectStaleAccepted();
+      if (this.#waiters.size < countBefore) this.#options.onAbandoned();
       if (this.#waiters.size > 0) this.#armSweep();
     });
   }

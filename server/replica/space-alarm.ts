@@ -51,7 +51,7 @@ export class SpaceAlarm {
   /** Call it for a write that does not fit now. Resolves if it fits after all. Otherwise raises the alarm and rejects. */
   async admit(costBytes: number): Promise<void> {
     const { requestTimeoutMs, replica } = this.#options;
-    if (!(await this.#endsWithin(requestTimeoutMs, this.#joinCheck(costBytes)))) throw new DomainError("timeout");
+    if (!(await this.#completesWithin(requestTimeoutMs, this.#joinCheck(costBytes)))) throw new DomainError("timeout");
     if (replica.machine.quota.fits(costBytes)) return;
     this.#raise();
     throw new DomainError("no-space");
@@ -99,7 +99,7 @@ export class SpaceAlarm {
     while (clock.monotonicMs() < deadlineMs) {
       const writes = this.#deferredWrites;
       try {
-        await this.#endsWithin(deadlineMs - clock.monotonicMs(), catchUp());
+        await this.#completesWithin(deadlineMs - clock.monotonicMs(), catchUp());
         return;
       } catch (error) {
         if (writes === this.#deferredWrites) throw error;
@@ -115,10 +115,10 @@ export class SpaceAlarm {
     return !alarms.has(AlarmType.NOSPACE) && !quota.fits(this.#uncheckedBytes) && quota.usedShare < maxShare;
   }
 
-  #endsWithin(ms: number, work: Promise<void>): Promise<boolean> {
+  #completesWithin(timeoutMs: number, work: Promise<void>): Promise<boolean> {
     let timer: Timer | undefined;
     const timeout = new Promise<boolean>((resolve) => {
-      timer = this.#options.clock.after(ms, () => resolve(false));
+      timer = this.#options.clock.after(timeoutMs, () => resolve(false));
     });
     return Promise.race([work.then(() => true), timeout]).finally(() => timer?.cancel());
   }

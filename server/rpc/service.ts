@@ -5,8 +5,8 @@ import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Slices } from "../base/slices.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
-import { hasTooManyParts, outlineOf } from "../proto/message-walk.ts";
-import type { SharingForm } from "../proto/sharing-form.ts";
+import { hasTooManyObjects, scanMessage } from "../proto/message-walk.ts";
+import type { SharedEncoding } from "../proto/sharing-form.ts";
 
 /** What a handler may know of a call, whatever transport carries it. */
 export interface CallContext {
@@ -50,7 +50,7 @@ type Handler<M> = M extends {
 export type Implementation<S> = S extends GenService<infer M> ? { readonly [K in keyof M]: Handler<M[K]> } : never;
 
 /** A request that is yet to be decoded. */
-export interface Decoding {
+export interface PendingDecode {
   /** What it will take. */
   readonly decodedBytes: number;
   readonly slices: Slices<unknown>;
@@ -66,10 +66,10 @@ interface MethodCodec {
   /** Throws a fault for what would take too long to decode. */
   readonly decode: (bytes: Uint8Array) => unknown;
   /** The same with pauses, where a request may have thousands of parts. */
-  readonly decodeInSlices: ((bytes: Uint8Array) => Decoding) | undefined;
+  readonly decodeInSlices: ((bytes: Uint8Array) => PendingDecode) | undefined;
   readonly encode: (message: unknown) => Uint8Array;
   /** The same bytes without a copy of what many messages share; undefined where this one shares nothing. */
-  readonly encodeSharing: ((message: unknown) => SharingForm | undefined) | undefined;
+  readonly encodeShared: ((message: unknown) => SharedEncoding | undefined) | undefined;
 }
 
 /** A method with its codec and its handler: all that a transport needs. */
@@ -81,7 +81,7 @@ export type BoundMethod = MethodCodec &
 
 /** Estimates the memory of a decoded request. A few bytes on the wire can become many objects. */
 export function requestBytes({ input }: BoundMethod, wire: Uint8Array): number {
-  return outlineOf(input, wire).decodedBytes;
+  return scanMessage(input, wire).decodedBytes;
 }
 
 /** Codecs that replace the generated ones where the profile says so, by method path. */
@@ -89,7 +89,7 @@ export interface CodecOverride {
   readonly decode?: (bytes: Uint8Array) => unknown;
   readonly decodeInSlices?: (bytes: Uint8Array) => Slices<unknown>;
   readonly encode?: (message: unknown) => Uint8Array;
-  readonly encodeSharing?: (message: unknown) => SharingForm | undefined;
+  readonly encodeShared?: (message: unknown) => SharedEncoding | undefined;
 }
 
 /** Joins a generated service with its handlers. */
@@ -119,18 +119,18 @@ function bindMethod(
     output,
     name: method.name,
     decode: (bytes) => {
-      if (hasTooManyParts(input, bytes)) throw new DomainError("request-too-large");
+      if (hasTooManyObjects(input, bytes)) throw new DomainError("request-too-large");
       return decode(bytes);
     },
     decodeInSlices:
       decodeInSlices &&
       ((bytes) => {
-        const outline = outlineOf(input, bytes);
-        if (outline.hasTooManyParts) throw new DomainError("request-too-large");
+        const outline = scanMessage(input, bytes);
+        if (outline.hasTooManyObjects) throw new DomainError("request-too-large");
         return { decodedBytes: outline.decodedBytes, slices: decodeInSlices(bytes) };
       }),
     encode: overrides[path]?.encode ?? ((message) => toBinary(output, message as MessageShape<typeof output>)),
-    encodeSharing: overrides[path]?.encodeSharing,
+    encodeShared: overrides[path]?.encodeShared,
   };
   const handle = must(handler ?? undefined, `${path} has a handler`);
   if (method.methodKind === "unary")

@@ -27,7 +27,7 @@ export interface Status {
 }
 
 /** How a call ends that has met a bug. */
-export const BUG: Status = { code: Code.INTERNAL, message: "internal error" };
+export const INTERNAL_ERROR_STATUS: Status = { code: Code.INTERNAL, message: "internal error" };
 
 /** Ends an RPC with a status that no fault stands for. */
 export class RpcError extends Error {

@@ -29,7 +29,7 @@ export class InputScheduler {
   hasTime(nowMs: number): boolean {
     if (this.#deadlineMs === undefined) {
       this.#deadlineMs = nowMs + ALL_INPUT_MS;
-      this.#clock.nextTurn(this.#nextIteration);
+      this.#clock.nextIteration(this.#nextIteration);
     }
     return nowMs < this.#deadlineMs;
   }

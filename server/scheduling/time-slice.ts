@@ -22,7 +22,7 @@ export class TimeSlice {
   /** Yields to the event loop, and then starts a new slice. */
   next(): Promise<void> {
     return new Promise((resolve) => {
-      this.#clock.nextTurn(() => {
+      this.#clock.nextIteration(() => {
         this.start();
         resolve();
       });

@@ -45,7 +45,7 @@ export class WorkQueue {
   #schedule(): void {
     this.#deadlineMs = undefined;
     this.#steps = Math.min(this.#waiting.length, this.#limits.waiters);
-    for (let i = 0; i < this.#steps; i++) this.#clock.nextTurn(this.#step);
+    for (let i = 0; i < this.#steps; i++) this.#clock.nextIteration(this.#step);
   }
 
   readonly #step = (): void => {

@@ -25,8 +25,8 @@ const VERSION = 2;
 /** The list of free pages is not in the file: etcd runs without it, and a reader of the file works it out. */
 const NO_FREELIST = 0xffffffffffffffffn;
 const META_BYTES = 80;
-const CHECKED_FROM = 16;
-const CHECKED_TO = 72;
+const CHECKSUM_START = 16;
+const CHECKSUM_END = 72;
 
 /** What a meta page says. */
 export interface Meta {
@@ -49,7 +49,7 @@ export function encodeMeta(id: number, meta: Meta): Uint8Array {
   view.setBigUint64(48, NO_FREELIST, true);
   setUint64(view, 56, meta.pages);
   setUint64(view, 64, meta.transaction);
-  view.setBigUint64(72, fnv1a(bytes, CHECKED_FROM, CHECKED_TO), true);
+  view.setBigUint64(72, fnv1a(bytes, CHECKSUM_START, CHECKSUM_END), true);
   return bytes;
 }
 
@@ -58,7 +58,7 @@ export function decodeMeta(bytes: Uint8Array): Meta | undefined {
   if (bytes.length < META_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   if (view.getUint32(16, true) !== MAGIC || view.getUint32(20, true) !== VERSION) return undefined;
-  if (view.getBigUint64(72, true) !== fnv1a(bytes, CHECKED_FROM, CHECKED_TO)) return undefined;
+  if (view.getBigUint64(72, true) !== fnv1a(bytes, CHECKSUM_START, CHECKSUM_END)) return undefined;
   return {
     pageBytes: view.getUint32(24, true),
     root: getUint64(view, 32),
@@ -77,32 +77,32 @@ export interface PageHeader {
 }
 
 /** Writes a page header at a position. */
-export function writePageHeader(view: DataView, at: number, header: PageHeader): void {
-  setUint64(view, at, header.id);
-  view.setUint16(at + 8, header.flags, true);
-  view.setUint16(at + 10, header.count, true);
-  view.setUint32(at + 12, header.overflow, true);
+export function writePageHeader(view: DataView, offset: number, header: PageHeader): void {
+  setUint64(view, offset, header.id);
+  view.setUint16(offset + 8, header.flags, true);
+  view.setUint16(offset + 10, header.count, true);
+  view.setUint32(offset + 12, header.overflow, true);
 }
 
 /** Reads the page header at a position. */
-export function readPageHeader(view: DataView, at: number): PageHeader {
+export function readPageHeader(view: DataView, offset: number): PageHeader {
   return {
-    id: getUint64(view, at),
-    flags: view.getUint16(at + 8, true),
-    count: view.getUint16(at + 10, true),
-    overflow: view.getUint32(at + 12, true),
+    id: getUint64(view, offset),
+    flags: view.getUint16(offset + 8, true),
+    count: view.getUint16(offset + 10, true),
+    overflow: view.getUint32(offset + 12, true),
   };
 }
 
 /** A page id or count; those beyond 2^53 come out as a number that no file reaches. */
-export function getUint64(view: DataView, at: number): number {
-  return view.getUint32(at + 4, true) * 0x100000000 + view.getUint32(at, true);
+export function getUint64(view: DataView, offset: number): number {
+  return view.getUint32(offset + 4, true) * 0x100000000 + view.getUint32(offset, true);
 }
 
 /** Writes a page id or count. */
-export function setUint64(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % 0x100000000, true);
-  view.setUint32(at + 4, Math.floor(value / 0x100000000), true);
+export function setUint64(view: DataView, offset: number, value: number): void {
+  view.setUint32(offset, value % 0x100000000, true);
+  view.setUint32(offset + 4, Math.floor(value / 0x100000000), true);
 }
 
 /** The checksum of a meta page: FNV-1a of 64 bits. */

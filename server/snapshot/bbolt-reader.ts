@@ -98,10 +98,10 @@ export class BboltReader {
 
   /** Reads only the branches, and one leaf below each of them. */
   async *#leafIds(siblings: readonly number[], depth: number): AsyncGenerator<readonly number[]> {
-    if (depth > MAX_DEPTH) throw this.#broken("the tree is too deep");
+    if (depth > MAX_DEPTH) throw this.#formatError("the tree is too deep");
     for (const id of siblings) this.#checkRange(id);
     for (const id of siblings) {
-      const page = await this.#page(id);
+      const page = await this.#readPage(id);
       if (page.flags === PageFlag.Leaf) return yield siblings;
       const children = Array.from({ length: page.count }, (_, i) => page.child(i));
       yield* this.#leafIds(children, depth + 1);
@@ -115,8 +115,8 @@ export class BboltReader {
     const rows: BboltRow[] = [];
     let last: Uint8Array | undefined;
     for (const id of ids) {
-      const page = await this.#page(id);
-      if (page.flags !== PageFlag.Leaf) throw this.#broken(`page ${id} is not a leaf`);
+      const page = await this.#readPage(id);
+      if (page.flags !== PageFlag.Leaf) throw this.#formatError(`page ${id} is not a leaf`);
       last = this.#checkAscending(page, last);
       this.#addRows(page, rows);
     }
@@ -128,7 +128,7 @@ export class BboltReader {
       for (let i = 0; i < leaf.count; i++) {
         const [key, value] = leaf.row(i);
         if (leaf.rowFlags(i) !== BUCKET_FLAG || value.length < BUCKET_HEADER_BYTES)
-          throw this.#broken("the root contains an entry that is not a bucket");
+          throw this.#formatError("the root contains an entry that is not a bucket");
         yield { name: new TextDecoder().decode(key), value };
       }
   }
@@ -141,21 +141,21 @@ export class BboltReader {
 
   /** A small bucket is one leaf in the value itself. */
   async *#inlineLeaf(bytes: Uint8Array): AsyncGenerator<Page> {
-    const page = new Page(bytes, (reason) => this.#broken(`inline bucket: ${reason}`));
-    if (page.flags !== PageFlag.Leaf) throw this.#broken("an inline bucket is not a leaf");
+    const page = new Page(bytes, (reason) => this.#formatError(`inline bucket: ${reason}`));
+    if (page.flags !== PageFlag.Leaf) throw this.#formatError("an inline bucket is not a leaf");
     yield page;
   }
 
   #addRows(leaf: Page, rows: BboltRow[]): void {
     for (let i = 0; i < leaf.count; i++) {
-      if (leaf.rowFlags(i) !== 0) throw this.#broken("nested buckets are not supported");
+      if (leaf.rowFlags(i) !== 0) throw this.#formatError("nested buckets are not supported");
       rows.push(leaf.row(i));
     }
   }
 
   /** All leaves below a page from left to right, with their keys checked to ascend throughout. */
   async *#leaves(root: number): AsyncGenerator<Page> {
-    const path: { page: Page; next: number }[] = [{ page: await this.#page(root), next: 0 }];
+    const path: { page: Page; next: number }[] = [{ page: await this.#readPage(root), next: 0 }];
     let last: Uint8Array | undefined;
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
       if (top.page.flags === PageFlag.Leaf) {
@@ -163,8 +163,8 @@ export class BboltReader {
         yield top.page;
         path.pop();
       } else if (top.next === top.page.count) path.pop();
-      else if (path.length === MAX_DEPTH) throw this.#broken("the tree is too deep");
-      else path.push({ page: await this.#page(top.page.child(top.next++)), next: 0 });
+      else if (path.length === MAX_DEPTH) throw this.#formatError("the tree is too deep");
+      else path.push({ page: await this.#readPage(top.page.child(top.next++)), next: 0 });
     }
   }
 
@@ -172,46 +172,46 @@ export class BboltReader {
     let last = before;
     for (let i = 0; i < leaf.count; i++) {
       const key = leaf.row(i)[0];
-      if (last !== undefined && compareBytes(last, key) >= 0) throw this.#broken("keys are out of order");
+      if (last !== undefined && compareBytes(last, key) >= 0) throw this.#formatError("keys are out of order");
       last = key;
     }
     return last;
   }
 
-  async #page(id: number): Promise<Page> {
+  async #readPage(id: number): Promise<Page> {
     const { pageBytes, pages } = this.#meta;
     this.#checkRange(id);
     let bytes = await this.#read(id * pageBytes, pageBytes);
     const header = readPageHeader(new DataView(bytes.buffer, bytes.byteOffset), 0);
-    if (header.id !== id) throw this.#broken(`page ${id} has ID ${header.id} in its header`);
+    if (header.id !== id) throw this.#formatError(`page ${id} has ID ${header.id} in its header`);
     if (header.flags !== PageFlag.Leaf && header.flags !== PageFlag.Branch)
-      throw this.#broken(`page ${id} is neither a leaf nor a branch`);
-    if (id + header.overflow >= pages) throw this.#broken(`page ${id} extends beyond the end of the database`);
+      throw this.#formatError(`page ${id} is neither a leaf nor a branch`);
+    if (id + header.overflow >= pages) throw this.#formatError(`page ${id} extends beyond the end of the database`);
     if (header.overflow > 0) bytes = await this.#read(id * pageBytes, (1 + header.overflow) * pageBytes);
-    return new Page(bytes, (reason) => this.#broken(`page ${id}: ${reason}`));
+    return new Page(bytes, (reason) => this.#formatError(`page ${id}: ${reason}`));
   }
 
   #checkRange(id: number): void {
-    if (id < 2 || id >= this.#meta.pages) throw this.#broken(`page ${id} is out of range`);
+    if (id < 2 || id >= this.#meta.pages) throw this.#formatError(`page ${id} is out of range`);
   }
 
   /** A single jump, such as to a branch between two runs of leaves, keeps the read-ahead. */
   async #read(position: number, length: number): Promise<Uint8Array> {
     let { start, bytes } = this.#readAhead;
     if (position < start || position + length > start + bytes.length) {
-      const isNext = position >= start && position <= start + bytes.length + this.pageBytes;
-      const aheadBytes = isNext ? Math.min(2 * bytes.length, MAX_READ_AHEAD_BYTES) : 0;
-      const isDetour = !isNext && !this.#hasJumped && length === this.pageBytes;
-      this.#hasJumped = !isNext;
+      const isSequential = position >= start && position <= start + bytes.length + this.pageBytes;
+      const aheadBytes = isSequential ? Math.min(2 * bytes.length, MAX_READ_AHEAD_BYTES) : 0;
+      const isSingleJump = !isSequential && !this.#hasJumped && length === this.pageBytes;
+      this.#hasJumped = !isSequential;
       start = position;
       bytes = await this.#file.read(position, Math.max(length, aheadBytes));
-      if (bytes.length < length) throw this.#broken("the file was truncated while it was being read");
-      if (!isDetour) this.#readAhead = { start, bytes };
+      if (bytes.length < length) throw this.#formatError("the file was truncated while it was being read");
+      if (!isSingleJump) this.#readAhead = { start, bytes };
     } else this.#hasJumped = false;
     return bytes.subarray(position - start, position - start + length);
   }
 
-  #broken(reason: string): SnapshotError {
+  #formatError(reason: string): SnapshotError {
     return new SnapshotError(reason, this.#file.path);
   }
 }
@@ -222,17 +222,18 @@ class Page {
   readonly count: number;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  readonly #broken: (reason: string) => SnapshotError;
+  readonly #formatError: (reason: string) => SnapshotError;
 
-  constructor(bytes: Uint8Array, broken: (reason: string) => SnapshotError) {
-    if (bytes.length < PAGE_HEADER_BYTES) throw broken("the page is truncated");
+  constructor(bytes: Uint8Array, formatError: (reason: string) => SnapshotError) {
+    if (bytes.length < PAGE_HEADER_BYTES) throw formatError("the page is truncated");
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.#broken = broken;
+    this.#formatError = formatError;
     const header = readPageHeader(this.#view, 0);
     this.flags = header.flags;
     this.count = header.count;
-    if (PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES > bytes.length) throw broken("the page has too many elements");
+    if (PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES > bytes.length)
+      throw formatError("the page has too many elements");
   }
 
   get sizeBytes(): number {
@@ -249,7 +250,7 @@ class Page {
     const start = element + this.#view.getUint32(element + 4, true);
     const keyEnd = start + this.#view.getUint32(element + 8, true);
     const end = keyEnd + this.#view.getUint32(element + 12, true);
-    if (end > this.#bytes.length) throw this.#broken("an element points beyond the page");
+    if (end > this.#bytes.length) throw this.#formatError("an element points beyond the page");
     return [this.#bytes.subarray(start, keyEnd), this.#bytes.subarray(keyEnd, end)];
   }
 

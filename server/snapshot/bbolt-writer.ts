@@ -19,7 +19,7 @@ const INLINE_BYTES = PAGE_BYTES / 4;
 const FIRST_PAGE = 2;
 
 /** Gives the room for the next page, which is then filled. */
-export type PageRoom = (bytes: number) => Uint8Array;
+export type PageAllocator = (bytes: number) => Uint8Array;
 
 /** What the metas say, and what is known only when all pages have been laid out. */
 export interface DatabaseLayout {
@@ -36,23 +36,23 @@ export interface DatabaseLayout {
  * what the metas have to say, which stand at the beginning.
  */
 export class BboltWriter {
-  readonly #room: PageRoom | undefined;
+  readonly #allocate: PageAllocator | undefined;
   readonly #root: TreeBuilder;
   #bucket: { readonly name: string; readonly tree: TreeBuilder } | undefined;
   #rootPage: PageDraft | undefined;
   #nextPage = FIRST_PAGE;
 
   /** Without room the pages are only counted. */
-  constructor(room?: PageRoom) {
-    this.#room = room;
-    this.#root = new TreeBuilder(this.#place);
+  constructor(allocate?: PageAllocator) {
+    this.#allocate = allocate;
+    this.#root = new TreeBuilder(this.#writePage);
   }
 
   /** Begins the next bucket. Names must ascend; a bucket without rows is written too. */
   beginBucket(name: string, minLeafBytes = 0): void {
     assert(this.#bucket === undefined || this.#bucket.name < name, "buckets come in the order of their names");
     this.#endBucket();
-    this.#bucket = { name, tree: new TreeBuilder(this.#place, minLeafBytes) };
+    this.#bucket = { name, tree: new TreeBuilder(this.#writePage, minLeafBytes) };
   }
 
   /** The next row of the bucket. Keys must ascend; the arrays must not be changed afterwards. */
@@ -65,7 +65,7 @@ export class BboltWriter {
   finish(): DatabaseLayout {
     this.endBuckets();
     const root = this.#nextPage;
-    return { root, pages: this.placeRoot(root) };
+    return { root, pages: this.writeRoot(root) };
   }
 
   /** The first unused page ID. */
@@ -80,9 +80,9 @@ export class BboltWriter {
   }
 
   /** Writes the root as the last page, and returns the number of pages. The caller fills any gap before `id`. */
-  placeRoot(id: number): number {
+  writeRoot(id: number): number {
     this.#nextPage = id;
-    this.#place(must(this.#rootPage, "the buckets have ended"));
+    this.#writePage(must(this.#rootPage, "the buckets have ended"));
     return this.#nextPage;
   }
 
@@ -92,17 +92,17 @@ export class BboltWriter {
     const isInline = page.flags === PageFlag.Leaf && page.bytes <= INLINE_BYTES;
     const value = new Uint8Array(BUCKET_HEADER_BYTES + (isInline ? page.bytes : 0));
     if (isInline) encodePage(page, 0, value.subarray(BUCKET_HEADER_BYTES));
-    else setUint64(new DataView(value.buffer), 0, this.#place(page));
+    else setUint64(new DataView(value.buffer), 0, this.#writePage(page));
     const key = new TextEncoder().encode(this.#bucket.name);
     this.#root.add({ key, value, flags: BUCKET_FLAG, child: 0 });
     this.#bucket = undefined;
   }
 
   /** Gives a page its id and its bytes. */
-  readonly #place = (page: PageDraft): number => {
+  readonly #writePage = (page: PageDraft): number => {
     const id = this.#nextPage;
     const pages = Math.ceil(page.bytes / PAGE_BYTES);
-    if (this.#room) encodePage(page, id, this.#room(pages * PAGE_BYTES));
+    if (this.#allocate) encodePage(page, id, this.#allocate(pages * PAGE_BYTES));
     this.#nextPage += pages;
     return id;
   };
@@ -135,7 +135,7 @@ class PageDraft {
   }
 
   /** Whether one more element belongs here. A branch takes two in any case. */
-  hasRoomFor(element: Element, minBytes: number): boolean {
+  canFit(element: Element, minBytes: number): boolean {
     const { length } = this.elements;
     if (length < (this.flags === PageFlag.Branch ? 2 : 1)) return true;
     return length < MAX_ELEMENTS && (this.bytes < minBytes || this.bytes + elementBytes(element) <= PAGE_BYTES);
@@ -166,13 +166,13 @@ interface Level {
 
 /** Builds one tree from its rows; `place` writes a page and returns its id. */
 class TreeBuilder {
-  readonly #place: (page: PageDraft) => number;
+  readonly #writePage: (page: PageDraft) => number;
   readonly #minLeafBytes: number;
   readonly #levels: Level[] = [{ current: new PageDraft(PageFlag.Leaf), full: undefined }];
 
-  constructor(place: (page: PageDraft) => number, minLeafBytes = 0) {
+  constructor(writePage: (page: PageDraft) => number, minLeafBytes = 0) {
     this.#minLeafBytes = minLeafBytes;
-    this.#place = place;
+    this.#writePage = writePage;
   }
 
   add(element: Element): void {
@@ -181,8 +181,8 @@ class TreeBuilder {
 
   #addAt(depth: number, element: Element): void {
     const level = (this.#levels[depth] ??= { current: new PageDraft(PageFlag.Branch), full: undefined });
-    if (!level.current.hasRoomFor(element, depth === 0 ? this.#minLeafBytes : 0)) {
-      if (level.full) this.#placeAt(depth, level.full);
+    if (!level.current.canFit(element, depth === 0 ? this.#minLeafBytes : 0)) {
+      if (level.full) this.#writePageAt(depth, level.full);
       level.full = level.current;
       level.current = new PageDraft(level.full.flags);
     }
@@ -190,9 +190,9 @@ class TreeBuilder {
   }
 
   /** Writes a page and tells the level above. */
-  #placeAt(depth: number, page: PageDraft): void {
+  #writePageAt(depth: number, page: PageDraft): void {
     const { key } = must(page.elements[0]);
-    this.#addAt(depth + 1, { key, value: NO_VALUE, flags: 0, child: this.#place(page) });
+    this.#addAt(depth + 1, { key, value: NO_VALUE, flags: 0, child: this.#writePage(page) });
   }
 
   /** Writes all that is left but the root, which it returns. */
@@ -201,9 +201,9 @@ class TreeBuilder {
       const { current, full } = must(this.#levels[depth]);
       if (full === undefined) return current;
       const pages = lastPages(full, current);
-      const [only] = pages;
-      if (only && pages.length === 1 && this.#levels[depth + 1] === undefined) return only;
-      for (const page of pages) this.#placeAt(depth, page);
+      const [onlyPage] = pages;
+      if (onlyPage && pages.length === 1 && this.#levels[depth + 1] === undefined) return onlyPage;
+      for (const page of pages) this.#writePageAt(depth, page);
     }
   }
 }
@@ -226,23 +226,23 @@ function encodePage(page: PageDraft, id: number, bytes: Uint8Array): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const overflow = id === 0 ? 0 : bytes.length / PAGE_BYTES - 1;
   writePageHeader(view, 0, { id, flags: page.flags, count: page.elements.length, overflow });
-  let data = PAGE_HEADER_BYTES + page.elements.length * ELEMENT_BYTES;
-  let at = PAGE_HEADER_BYTES;
+  let dataOffset = PAGE_HEADER_BYTES + page.elements.length * ELEMENT_BYTES;
+  let elementOffset = PAGE_HEADER_BYTES;
   for (const { key, value, flags, child } of page.elements) {
     if (page.flags === PageFlag.Leaf) {
-      view.setUint32(at, flags, true);
-      view.setUint32(at + 4, data - at, true);
-      view.setUint32(at + 8, key.length, true);
-      view.setUint32(at + 12, value.length, true);
+      view.setUint32(elementOffset, flags, true);
+      view.setUint32(elementOffset + 4, dataOffset - elementOffset, true);
+      view.setUint32(elementOffset + 8, key.length, true);
+      view.setUint32(elementOffset + 12, value.length, true);
     } else {
-      view.setUint32(at, data - at, true);
-      view.setUint32(at + 4, key.length, true);
-      setUint64(view, at + 8, child);
+      view.setUint32(elementOffset, dataOffset - elementOffset, true);
+      view.setUint32(elementOffset + 4, key.length, true);
+      setUint64(view, elementOffset + 8, child);
     }
-    bytes.set(key, data);
-    bytes.set(value, data + key.length);
-    data += key.length + value.length;
-    at += ELEMENT_BYTES;
+    bytes.set(key, dataOffset);
+    bytes.set(value, dataOffset + key.length);
+    dataOffset += key.length + value.length;
+    elementOffset += ELEMENT_BYTES;
   }
-  bytes.fill(0, data);
+  bytes.fill(0, dataOffset);
 }

@@ -2,8 +2,8 @@ import { hash } from "node:crypto";
 
 /** Of a key's fingerprint: at ten million keys two alike are less likely than one in 10^14. */
 const FINGERPRINT_WORDS = 3;
-const FIRST_SLOTS = 1024;
-const FILLED_MAX = 0.7;
+const INITIAL_SLOTS = 1024;
+const MAX_LOAD_FACTOR = 0.7;
 
 type Fingerprint = readonly [first: number, second: number, third: number];
 
@@ -20,10 +20,10 @@ export interface NewestRow {
  */
 export class ChangedKeys {
   #size = 0;
-  #fingerprints = new Uint32Array(FIRST_SLOTS * FINGERPRINT_WORDS);
-  #mains = new Float64Array(FIRST_SLOTS);
+  #fingerprints = new Uint32Array(INITIAL_SLOTS * FINGERPRINT_WORDS);
+  #mains = new Float64Array(INITIAL_SLOTS);
   /** The sub revision and, in the lowest bit, whether the row is a tombstone. */
-  #subs = new Uint32Array(FIRST_SLOTS);
+  #subs = new Uint32Array(INITIAL_SLOTS);
 
   get size(): number {
     return this.#size;
@@ -31,22 +31,22 @@ export class ChangedKeys {
 
   /** Rows of a key come in the order of their revisions, so the last one that was told is the newest. */
   set(key: Uint8Array, { main, sub, isTombstone }: NewestRow): void {
-    if (this.#size >= this.#mains.length * FILLED_MAX) this.#grow();
+    if (this.#size >= this.#mains.length * MAX_LOAD_FACTOR) this.#grow();
     this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
   }
 
   /** For rows that come newest first: notes the row unless the key has one. Returns whether it did. */
   setIfAbsent(key: Uint8Array, { main, sub, isTombstone }: NewestRow): boolean {
-    if (this.#size >= this.#mains.length * FILLED_MAX) this.#grow();
+    if (this.#size >= this.#mains.length * MAX_LOAD_FACTOR) this.#grow();
     const fingerprint = fingerprintOf(key);
-    if (this.#mains[this.#slotOf(...fingerprint)] !== 0) return false;
+    if (this.#mains[this.#findSlot(...fingerprint)] !== 0) return false;
     this.#put(fingerprint, main, sub * 2 + Number(isTombstone));
     return true;
   }
 
   get(key: Uint8Array): NewestRow | undefined {
     if (this.#size === 0) return undefined;
-    const slot = this.#slotOf(...fingerprintOf(key));
+    const slot = this.#findSlot(...fingerprintOf(key));
     const main = this.#mains[slot] ?? 0;
     if (main === 0) return undefined;
     const sub = this.#subs[slot] ?? 0;
@@ -62,24 +62,25 @@ export class ChangedKeys {
   }
 
   #put([first, second, third]: Fingerprint, main: number, sub: number): void {
-    const slot = this.#slotOf(first, second, third);
+    const slot = this.#findSlot(first, second, third);
     if (this.#mains[slot] === 0) this.#size++;
-    const at = slot * FINGERPRINT_WORDS;
-    this.#fingerprints[at] = first;
-    this.#fingerprints[at + 1] = second;
-    this.#fingerprints[at + 2] = third;
+    const offset = slot * FINGERPRINT_WORDS;
+    this.#fingerprints[offset] = first;
+    this.#fingerprints[offset + 1] = second;
+    this.#fingerprints[offset + 2] = third;
     this.#mains[slot] = main;
     this.#subs[slot] = sub;
   }
 
   /** Where the key is, or the free slot where it would be. Revisions begin at 1: 0 means free. */
-  #slotOf(first: number, second: number, third: number): number {
+  #findSlot(first: number, second: number, third: number): number {
     const slots = this.#mains.length;
     const fingerprints = this.#fingerprints;
     for (let slot = first % slots; ; slot = (slot + 1) % slots) {
       if (this.#mains[slot] === 0) return slot;
-      const at = slot * FINGERPRINT_WORDS;
-      if (fingerprints[at] === first && fingerprints[at + 1] === second && fingerprints[at + 2] === third) return slot;
+      const offset = slot * FINGERPRINT_WORDS;
+      if (fingerprints[offset] === first && fingerprints[offset + 1] === second && fingerprints[offset + 2] === third)
+        return slot;
     }
   }
 
@@ -92,8 +93,8 @@ export class ChangedKeys {
     this.#size = 0;
     for (const [slot, main] of mains.entries()) {
       if (main === 0) continue;
-      const at = slot * FINGERPRINT_WORDS;
-      const words = [fingerprints[at] ?? 0, fingerprints[at + 1] ?? 0, fingerprints[at + 2] ?? 0] as const;
+      const offset = slot * FINGERPRINT_WORDS;
+      const words = [fingerprints[offset] ?? 0, fingerprints[offset + 1] ?? 0, fingerprints[offset + 2] ?? 0] as const;
       this.#put(words, main, subs[slot] ?? 0);
     }
   }
@@ -102,6 +103,6 @@ export class ChangedKeys {
 /** The digest is taken as a string, because allocating a Buffer costs more than hashing a key. */
 function fingerprintOf(key: Uint8Array): Fingerprint {
   const digest = hash("sha256", key, "hex");
-  const word = (at: number): number => Number.parseInt(digest.slice(8 * at, 8 * at + 8), 16);
+  const word = (wordIndex: number): number => Number.parseInt(digest.slice(8 * wordIndex, 8 * wordIndex + 8), 16);
   return [word(0), word(1), word(2)];
 }

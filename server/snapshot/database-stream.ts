@@ -5,7 +5,7 @@ import { LayoutOverflowError } from "./reserved-layout.ts";
 import type { SnapshotRow } from "./snapshot-file.ts";
 
 /** Pages are handed on when there are about so many bytes of them; one with a large value may be larger. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** Rows in slices, by bucket and by key. */
 export type RowSlices = AsyncIterable<readonly SnapshotRow[]>;
@@ -35,14 +35,14 @@ export function databaseBytes({ pages }: DatabaseLayout): number {
  * Yields the database from its start, in pieces that are valid until the next one is requested. Throws a
  * LayoutOverflowError if the rows do not fit the layout, before it has yielded the whole size.
  */
-export async function* databasePieces(
+export async function* databaseChunks(
   layout: DatabaseLayout,
   buckets: readonly string[],
   slices: RowSlices,
 ): AsyncGenerator<Uint8Array> {
   yield encodeMetas(layout);
   const buffer = new PageBuffer();
-  const writer = new BboltWriter((bytes) => buffer.room(bytes));
+  const writer = new BboltWriter((bytes) => buffer.allocate(bytes));
   const rows = new RowSequence(buckets, writer, layout.minRecordLeafBytes);
   const checkFit = (): void => {
     if (writer.nextPage > layout.root) throw new LayoutOverflowError();
@@ -50,17 +50,21 @@ export async function* databasePieces(
   for await (const slice of slices) {
     rows.add(slice);
     checkFit();
-    if (buffer.length >= PIECE_BYTES) yield* buffer.taken();
+    if (buffer.length >= CHUNK_BYTES) yield* buffer.drain();
   }
   rows.finish();
   writer.endBuckets();
   checkFit();
-  for (let left = (layout.root - writer.nextPage) * PAGE_BYTES; left > 0; left -= PIECE_BYTES) {
-    buffer.room(Math.min(left, PIECE_BYTES)).fill(0);
-    yield* buffer.taken();
+  for (
+    let remainingBytes = (layout.root - writer.nextPage) * PAGE_BYTES;
+    remainingBytes > 0;
+    remainingBytes -= CHUNK_BYTES
+  ) {
+    buffer.allocate(Math.min(remainingBytes, CHUNK_BYTES)).fill(0);
+    yield* buffer.drain();
   }
-  assert(writer.placeRoot(layout.root) === layout.pages, "the root is the last page");
-  yield* buffer.taken();
+  assert(writer.writeRoot(layout.root) === layout.pages, "the root is the last page");
+  yield* buffer.drain();
 }
 
 /** Begins each bucket once, in order, when its first row or that of a later one comes. */
@@ -68,7 +72,7 @@ class RowSequence {
   readonly #names: readonly string[];
   readonly #writer: BboltWriter;
   readonly #minRecordLeafBytes: number;
-  #begun = 0;
+  #begunCount = 0;
 
   constructor(names: readonly string[], writer: BboltWriter, minRecordLeafBytes = 0) {
     this.#minRecordLeafBytes = minRecordLeafBytes;
@@ -89,8 +93,8 @@ class RowSequence {
   }
 
   #advanceTo(name: string): void {
-    while (this.#names[this.#begun - 1] !== name) {
-      const next = this.#names[this.#begun++];
+    while (this.#names[this.#begunCount - 1] !== name) {
+      const next = this.#names[this.#begunCount++];
       assert(next !== undefined, `bucket ${name} was named and comes in order`);
       this.#writer.beginBucket(next, next === "key" ? this.#minRecordLeafBytes : 0);
     }
@@ -99,15 +103,15 @@ class RowSequence {
 
 /** Memory for pages on their way out, used again after each piece: a fresh array a page would flood the heap. */
 class PageBuffer {
-  readonly #first = new Uint8Array(3 * PIECE_BYTES);
-  #blocks: { readonly bytes: Uint8Array; used: number }[] = [{ bytes: this.#first, used: 0 }];
+  readonly #firstBlock = new Uint8Array(3 * CHUNK_BYTES);
+  #blocks: { readonly bytes: Uint8Array; used: number }[] = [{ bytes: this.#firstBlock, used: 0 }];
   length = 0;
 
   /** Room for a page that is to be overwritten whole. */
-  room(size: number): Uint8Array {
+  allocate(size: number): Uint8Array {
     let block = this.#blocks.at(-1);
     if (!block || block.used + size > block.bytes.length) {
-      block = { bytes: new Uint8Array(Math.max(size, PIECE_BYTES)), used: 0 };
+      block = { bytes: new Uint8Array(Math.max(size, CHUNK_BYTES)), used: 0 };
       this.#blocks.push(block);
     }
     block.used += size;
@@ -116,9 +120,9 @@ class PageBuffer {
   }
 
   /** All that is filled; once it has been taken, the first block is used again. */
-  *taken(): Generator<Uint8Array> {
+  *drain(): Generator<Uint8Array> {
     for (const { bytes, used } of this.#blocks) if (used > 0) yield bytes.subarray(0, used);
-    this.#blocks = [{ bytes: this.#first, used: 0 }];
+    this.#blocks = [{ bytes: this.#firstBlock, used: 0 }];
     this.length = 0;
   }
 }

@@ -28,7 +28,7 @@ const HASH_STEP_BYTES = 256 * 1024;
 /** Row keys: main revision, underscore, sub revision, and on a tombstone one more letter. */
 const REVISION_KEY_BYTES = 17;
 const TOMBSTONE_KEY_BYTES = 18;
-const TOMBSTONE_LETTER = 0x74;
+const TOMBSTONE_SUFFIX = 0x74;
 
 /** Whether a file of this size ends with a hash: databases are whole pages. */
 export function hasTrailer(fileBytes: number): boolean {
@@ -48,15 +48,15 @@ export async function trailerHashes(
   const size = await file.size();
   if (!hasTrailer(size)) throw new SnapshotError("the file has no trailing hash", file.path);
   const expected = await file.read(size - TRAILER_BYTES, TRAILER_BYTES);
-  return { expected, actual: await hashOf(file, size - TRAILER_BYTES) };
+  return { expected, actual: await hashFilePrefix(file, size - TRAILER_BYTES) };
 }
 
 /** The SHA-256 of the first bytes of a file. */
-export async function hashOf(file: DiskFile, bytes: number): Promise<Uint8Array> {
+export async function hashFilePrefix(file: DiskFile, bytes: number): Promise<Uint8Array> {
   const hash = createHash("sha256");
-  const step = new Uint8Array(HASH_STEP_BYTES);
+  const readBuffer = new Uint8Array(HASH_STEP_BYTES);
   for (let position = 0; position < bytes; position += HASH_STEP_BYTES)
-    hash.update(await file.read(position, Math.min(HASH_STEP_BYTES, bytes - position), step));
+    hash.update(await file.read(position, Math.min(HASH_STEP_BYTES, bytes - position), readBuffer));
   return new Uint8Array(hash.digest());
 }
 
@@ -93,7 +93,7 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
       for (const [key, value] of rows) {
         hash = crc32c(value, crc32c(key, hash));
         if (bucket === "key") revision = countRow(file, key, value, keys);
-        else if (bucket === "meta" && text(key) === "storageVersion") version = text(value);
+        else if (bucket === "meta" && decodeText(key) === "storageVersion") version = decodeText(value);
       }
   }
   return { hash, revision, totalKey: keys.countLive(), totalSize: reader.databaseBytes, version };
@@ -103,7 +103,7 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
 function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: ChangedKeys): Revision {
   if (key.length < REVISION_KEY_BYTES)
     throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
-  const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[TOMBSTONE_KEY_BYTES - 1] === TOMBSTONE_LETTER;
+  const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[TOMBSTONE_KEY_BYTES - 1] === TOMBSTONE_SUFFIX;
   const view = new DataView(key.buffer, key.byteOffset, key.length);
   const main = Number(view.getBigUint64(0));
   keys.set(userKey(file, value), { main, sub: 0, isTombstone });
@@ -127,6 +127,6 @@ export function userKey(file: DiskFile, value: Uint8Array): Uint8Array {
   return new Uint8Array();
 }
 
-function text(bytes: Uint8Array): string {
+function decodeText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }

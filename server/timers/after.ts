@@ -1,5 +1,5 @@
 /** The longest delay that Node's timers know; they take a longer one for a millisecond. */
-const LONGEST_DELAY_MS = 2 ** 31 - 1;
+const MAX_DELAY_MS = 2 ** 31 - 1;
 
 /** A timer that runs. */
 export interface RunningTimer {
@@ -12,7 +12,7 @@ export function after(
   run: () => void,
   { keepsAlive = true }: { readonly keepsAlive?: boolean } = {},
 ): RunningTimer {
-  if (delayMs > LONGEST_DELAY_MS) return afterLong(delayMs, run, keepsAlive);
+  if (delayMs > MAX_DELAY_MS) return afterLong(delayMs, run, keepsAlive);
   const timer = setTimeout(run, delayMs);
   if (!keepsAlive) timer.unref();
   return { cancel: () => clearTimeout(timer) };
@@ -20,8 +20,8 @@ export function after(
 
 function afterLong(delayMs: number, run: () => void, keepsAlive: boolean): RunningTimer {
   const dueMs = performance.now() + delayMs;
-  let next = after(LONGEST_DELAY_MS, goOn, { keepsAlive });
-  function goOn(): void {
+  let next = after(MAX_DELAY_MS, rearm, { keepsAlive });
+  function rearm(): void {
     next = after(dueMs - performance.now(), run, { keepsAlive });
   }
   return { cancel: () => next.cancel() };
@@ -29,13 +29,13 @@ function afterLong(delayMs: number, run: () => void, keepsAlive: boolean): Runni
 
 /** Runs again and again, with a period of any length. */
 export function every(periodMs: number, run: () => void): RunningTimer {
-  if (periodMs <= LONGEST_DELAY_MS) {
+  if (periodMs <= MAX_DELAY_MS) {
     const timer = setInterval(run, periodMs);
     return { cancel: () => clearInterval(timer) };
   }
-  let next = after(periodMs, goOn);
-  function goOn(): void {
-    next = after(periodMs, goOn);
+  let next = after(periodMs, rearm);
+  function rearm(): void {
+    next = after(periodMs, rearm);
     run();
   }
   return { cancel: () => next.cancel() };

@@ -2,7 +2,7 @@
 export const eventLoop = {
   monotonicMs: (): number => performance.now(),
   /** Runs after the poll phase, when all socket input of this iteration has been read. */
-  nextTurn(this: void, run: () => void): void {
+  nextIteration(this: void, run: () => void): void {
     setImmediate(run);
   },
 };

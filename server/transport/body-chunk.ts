@@ -16,30 +16,30 @@ export interface Chunk {
  * framed here (RFC 9112 7.1): the response would make four writes of it, and hold them until the next tick. So nobody else may write to
  * that body, or these would overtake it.
  */
-export function writeChunk(response: ServerResponse, { parts, bytes }: Chunk, onTaken: () => void): void {
+export function writeChunk(response: ServerResponse, { parts, bytes }: Chunk, onWritten: () => void): void {
   const { socket } = response;
   if (!response.chunkedEncoding || socket?.writable !== true) {
-    for (const part of parts) response.write(part, onTaken);
+    for (const part of parts) response.write(part, onWritten);
     return;
   }
-  const head = bytes.toString(16) + LINE_END;
+  const sizeLine = bytes.toString(16) + LINE_END;
   if (bytes > COPY_LIMIT_BYTES) {
     socket.cork();
-    for (const part of [head, ...parts, LINE_END]) socket.write(part, onTaken);
+    for (const part of [sizeLine, ...parts, LINE_END]) socket.write(part, onWritten);
     socket.uncork();
     return;
   }
-  const chunk = Buffer.allocUnsafe(head.length + bytes + LINE_END.length);
-  let at = putText(chunk, 0, head);
+  const chunk = Buffer.allocUnsafe(sizeLine.length + bytes + LINE_END.length);
+  let offset = writeAscii(chunk, 0, sizeLine);
   for (const part of parts) {
-    chunk.set(part, at);
-    at += part.length;
+    chunk.set(part, offset);
+    offset += part.length;
   }
-  putText(chunk, at, LINE_END);
-  socket.write(chunk, onTaken);
+  writeAscii(chunk, offset, LINE_END);
+  socket.write(chunk, onWritten);
 }
 
-function putText(into: Uint8Array, at: number, ascii: string): number {
-  for (let i = 0; i < ascii.length; i++) into[at + i] = ascii.charCodeAt(i);
-  return at + ascii.length;
+function writeAscii(into: Uint8Array, offset: number, ascii: string): number {
+  for (let i = 0; i < ascii.length; i++) into[offset + i] = ascii.charCodeAt(i);
+  return offset + ascii.length;
 }

@@ -28,7 +28,7 @@ export class CallLimiter {
       return await call();
     } finally {
       // The connection becomes free one iteration later, and the next call can then reuse it.
-      this.#clock.nextTurn(() => this.#slots.release());
+      this.#clock.nextIteration(() => this.#slots.release());
     }
   }
 }

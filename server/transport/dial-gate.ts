@@ -6,10 +6,10 @@ const MAX_WAIT_MS = 1000;
 /** A closed port burdens nobody, and a process that opens it on an empty disk has to hear of its cluster soon (`main/listeners/early-peers`). */
 const MAX_REFUSED_WAIT_MS = 200;
 
-export interface DialGateOptions {
+export interface DialBackoffOptions {
   readonly clock: Clock;
   /** The peer has answered: it may be asked for anything. */
-  readonly onOpened: () => void;
+  readonly onReachable: () => void;
   /** It is still not there. */
   readonly onFailed: () => void;
 }
@@ -20,77 +20,77 @@ export interface DialGateOptions {
  * for what they find: a peer that restarts would be met by a burst of connections from every channel of every member, and
  * what stands between (a proxy, a table of connections) by one burst after the other while it is away.
  */
-export class DialGate {
-  readonly #options: DialGateOptions;
+export class DialBackoff {
+  readonly #options: DialBackoffOptions;
   readonly #waiting = new Set<() => void>();
-  #isOpen = false;
+  #isReachable = false;
   /** Attempts that are neither answered nor failed. */
-  #dials = 0;
+  #pendingDials = 0;
   #streams = 0;
   #lastDialMs = Number.NEGATIVE_INFINITY;
   #waitMs = 0;
-  #isHurried = false;
+  #shouldSkipWait = false;
   #timer: Timer | undefined;
 
-  constructor(options: DialGateOptions) {
+  constructor(options: DialBackoffOptions) {
     this.#options = options;
   }
 
   /** Whether the peer is known to be there. */
-  get isOpen(): boolean {
-    return this.#isOpen;
+  get isReachable(): boolean {
+    return this.#isReachable;
   }
 
   /** Runs `dial` when its turn has come, maybe at once; `answered` or `failed` is to follow. The result takes it back. */
-  enter(dial: () => void): () => void {
+  enqueue(dial: () => void): () => void {
     this.#waiting.add(dial);
-    this.#next();
+    this.#startDials();
     return () => {
       this.#waiting.delete(dial);
     };
   }
 
   /** The peer answered an attempt. */
-  answered(): void {
-    this.#dials--;
+  onResponse(): void {
+    this.#pendingDials--;
     this.#waitMs = 0;
-    this.#isHurried = false;
-    if (!this.#isOpen) {
-      this.#isOpen = true;
-      this.#options.onOpened();
+    this.#shouldSkipWait = false;
+    if (!this.#isReachable) {
+      this.#isReachable = true;
+      this.#options.onReachable();
     }
-    this.#next();
+    this.#startDials();
   }
 
   /** An attempt ended without an answer; `isRefused`: nothing listens at the port. */
-  failed(isRefused = false): void {
-    this.#dials--;
-    this.#isOpen = this.#streams > 0;
+  onFailure(isRefused = false): void {
+    this.#pendingDials--;
+    this.#isReachable = this.#streams > 0;
     this.#waitMs = Math.min(Math.max(2 * this.#waitMs, FIRST_WAIT_MS), isRefused ? MAX_REFUSED_WAIT_MS : MAX_WAIT_MS);
-    if (!this.#isOpen) this.#options.onFailed();
-    this.#next();
+    if (!this.#isReachable) this.#options.onFailed();
+    this.#startDials();
   }
 
-  streamBegan(): void {
+  onStreamOpened(): void {
     this.#streams++;
   }
 
   /** With the last stream goes what was known of the peer. */
-  streamEnded(): void {
+  onStreamClosed(): void {
     this.#streams--;
-    if (this.#streams === 0) this.#isOpen = false;
+    if (this.#streams === 0) this.#isReachable = false;
   }
 
   /**
    * The peer seems to be back, or somewhere else: the next attempt waits for nothing, not even for the one under way, which
    * may have begun too early and hang until its timeout.
    */
-  hurry(): void {
-    this.#isHurried = !this.#isOpen;
+  retryNow(): void {
+    this.#shouldSkipWait = !this.#isReachable;
     this.#waitMs = 0;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#next();
+    this.#startDials();
   }
 
   close(): void {
@@ -98,12 +98,12 @@ export class DialGate {
     this.#waiting.clear();
   }
 
-  #next(): void {
+  #startDials(): void {
     for (const dial of this.#waiting) {
-      if (!this.#isOpen && !this.#isHurried && (this.#dials > 0 || this.#mustWait())) return;
-      this.#isHurried = false;
+      if (!this.#isReachable && !this.#shouldSkipWait && (this.#pendingDials > 0 || this.#mustWait())) return;
+      this.#shouldSkipWait = false;
       this.#waiting.delete(dial);
-      this.#dials++;
+      this.#pendingDials++;
       this.#lastDialMs = this.#options.clock.monotonicMs();
       dial();
     }
@@ -111,11 +111,11 @@ export class DialGate {
 
   #mustWait(): boolean {
     const { clock } = this.#options;
-    const leftMs = this.#lastDialMs + this.#waitMs - clock.monotonicMs();
-    if (leftMs <= 0) return false;
-    this.#timer ??= clock.after(leftMs, () => {
+    const remainingMs = this.#lastDialMs + this.#waitMs - clock.monotonicMs();
+    if (remainingMs <= 0) return false;
+    this.#timer ??= clock.after(remainingMs, () => {
       this.#timer = undefined;
-      this.#next();
+      this.#startDials();
     });
     return true;
   }

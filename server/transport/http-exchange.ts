@@ -23,7 +23,7 @@ export function sendBody({ response }: Exchange, contentType: string, body: stri
 }
 
 /** Whether the method is the allowed one; if not, the request is answered. */
-export function isMethod(exchange: Exchange, method: "GET" | "POST"): boolean {
+export function requireMethod(exchange: Exchange, method: "GET" | "POST"): boolean {
   if (exchange.request.method === method) return true;
   exchange.response.setHeader("Allow", method);
   sendError(exchange, 405, "Method Not Allowed");

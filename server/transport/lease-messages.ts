@@ -6,41 +6,41 @@ import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "../pr
 
 /** The messages by which a member asks the leader about a lease (`/leases`). */
 
-export function encodeRenewal(id: LeaseId): Uint8Array {
+export function encodeRenewRequest(id: LeaseId): Uint8Array {
   return toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: id }));
 }
 
 /** Throws on what is no such message. */
-export function decodeRenewal(bytes: Uint8Array): LeaseId {
+export function decodeRenewRequest(bytes: Uint8Array): LeaseId {
   return fromBinary(LeaseKeepAliveRequestSchema, bytes).ID;
 }
 
-export function encodeRenewed(id: LeaseId, ttlSeconds: number): Uint8Array {
+export function encodeRenewResponse(id: LeaseId, ttlSeconds: number): Uint8Array {
   const response = create(LeaseKeepAliveResponseSchema, { ID: id, TTL: BigInt(ttlSeconds) });
   return toBinary(LeaseKeepAliveResponseSchema, response);
 }
 
 /** Seconds that the lease has again. Throws on what is no such message. */
-export function decodeRenewed(bytes: Uint8Array, id: LeaseId): number {
+export function decodeRenewResponse(bytes: Uint8Array, id: LeaseId): number {
   const { ID, TTL } = fromBinary(LeaseKeepAliveResponseSchema, bytes);
   if (ID !== id) throw new Error("the response is for a different lease");
   return Number(TTL);
 }
 
-export function encodeTimeToLiveQuestion(id: LeaseId, keys: boolean): Uint8Array {
+export function encodeTimeToLiveRequest(id: LeaseId, keys: boolean): Uint8Array {
   const request = create(LeaseInternalRequestSchema, { LeaseTimeToLiveRequest: { ID: id, keys } });
   return toBinary(LeaseInternalRequestSchema, request);
 }
 
 /** Throws on what is no such message. */
-export function decodeTimeToLiveQuestion(bytes: Uint8Array): { readonly id: LeaseId; readonly keys: boolean } {
-  const { LeaseTimeToLiveRequest: question } = fromBinary(LeaseInternalRequestSchema, bytes);
-  if (!question) throw new Error("the request names no lease");
-  return { id: question.ID, keys: question.keys };
+export function decodeTimeToLiveRequest(bytes: Uint8Array): { readonly id: LeaseId; readonly keys: boolean } {
+  const { LeaseTimeToLiveRequest: request } = fromBinary(LeaseInternalRequestSchema, bytes);
+  if (!request) throw new Error("the request names no lease");
+  return { id: request.ID, keys: request.keys };
 }
 
 /** The header is there, but empty, as etcd writes it. */
-export function encodeTimeToLive({ id, ttl, grantedTtl, keys }: LeaseTimeToLive): Uint8Array {
+export function encodeTimeToLiveResponse({ id, ttl, grantedTtl, keys }: LeaseTimeToLive): Uint8Array {
   const response = create(LeaseInternalResponseSchema, {
     LeaseTimeToLiveResponse: {
       header: {},
@@ -54,8 +54,8 @@ export function encodeTimeToLive({ id, ttl, grantedTtl, keys }: LeaseTimeToLive)
 }
 
 /** Throws on what is no such message. */
-export function decodeTimeToLive(bytes: Uint8Array, id: LeaseId): LeaseTimeToLive {
-  const { LeaseTimeToLiveResponse: answer } = fromBinary(LeaseInternalResponseSchema, bytes);
-  if (answer?.ID !== id) throw new Error("the response is for a different lease");
-  return { id, ttl: Number(answer.TTL), grantedTtl: Number(answer.grantedTTL), keys: answer.keys };
+export function decodeTimeToLiveResponse(bytes: Uint8Array, id: LeaseId): LeaseTimeToLive {
+  const { LeaseTimeToLiveResponse: response } = fromBinary(LeaseInternalResponseSchema, bytes);
+  if (response?.ID !== id) throw new Error("the response is for a different lease");
+  return { id, ttl: Number(response.TTL), grantedTtl: Number(response.grantedTTL), keys: response.keys };
 }

@@ -55,11 +55,11 @@ export class EncodedEntries {
   readonly #byLast = new Map<Entry, { readonly first: Entry | undefined; readonly bytes: Uint8Array }>();
 
   /** A frame up to its commit index. */
-  of(entries: readonly Entry[]): Uint8Array {
+  encode(entries: readonly Entry[]): Uint8Array {
     const [first] = entries;
     const last = entries.at(-1);
-    const known = last && this.#byLast.get(last);
-    if (known && known.first === first) return known.bytes;
+    const cached = last && this.#byLast.get(last);
+    if (cached && cached.first === first) return cached.bytes;
     const bytes = encodeEntries(entries);
     if (last) this.#byLast.set(last, { first, bytes });
     return bytes;
@@ -88,12 +88,12 @@ export class MsgAppEncoder {
   encode(message: Message, shared: EncodedEntries): readonly Uint8Array[] {
     assert(message.type === MessageType.App, "the msgappv2 stream carries appends only");
     const { index, logTerm, term, entries, commit } = message;
-    const foreseen = index === this.#index && logTerm === this.#term && logTerm === term;
-    if (!foreseen) return [this.#encodeWhole(message)];
+    const isPredictable = index === this.#index && logTerm === this.#term && logTerm === term;
+    if (!isPredictable) return [this.#encodeWhole(message)];
     this.#index += entries.length;
     const end = frameWriter(8);
     writeLength(end, commit);
-    return [shared.of(entries), end.buffer];
+    return [shared.encode(entries), end.buffer];
   }
 
   #encodeWhole(message: Message): Uint8Array {
@@ -109,18 +109,18 @@ export class MsgAppEncoder {
 }
 
 /** What a frame reader found at a position: a frame with its end, or how many bytes it needs at least. */
-type Found =
+type FrameResult =
   | { readonly end: number; readonly message: Message | undefined }
   | { readonly end: undefined; readonly needed: number };
 
 /** Gathers chunks until whole frames can be read from one buffer. */
-class FrameGatherer {
+class FrameBuffer {
   #chunks: Uint8Array[] = [];
   #length = 0;
   #needed = 1;
 
   /** All messages whose last byte has come; they may hold views on the chunks. */
-  push(chunk: Uint8Array, read: (buffer: Uint8Array, start: number) => Found): Message[] {
+  push(chunk: Uint8Array, read: (buffer: Uint8Array, start: number) => FrameResult): Message[] {
     this.#chunks.push(chunk);
     this.#length += chunk.length;
     const messages: Message[] = [];
@@ -129,14 +129,14 @@ class FrameGatherer {
     let position = 0;
     this.#needed = 1;
     while (position < buffer.length) {
-      const found = read(buffer, position);
-      if (found.end === undefined) {
-        if (found.needed > MAX_FRAME_BYTES) throw new WireError(`a frame exceeds ${MAX_FRAME_BYTES} bytes`);
-        this.#needed = found.needed;
+      const result = read(buffer, position);
+      if (result.end === undefined) {
+        if (result.needed > MAX_FRAME_BYTES) throw new WireError(`a frame exceeds ${MAX_FRAME_BYTES} bytes`);
+        this.#needed = result.needed;
         break;
       }
-      if (found.message !== undefined) messages.push(found.message);
-      position = found.end;
+      if (result.message !== undefined) messages.push(result.message);
+      position = result.end;
     }
     this.#length = buffer.length - position;
     this.#chunks = this.#length === 0 ? [] : [buffer.subarray(position)];
@@ -146,14 +146,14 @@ class FrameGatherer {
 
 /** Reads one message stream. Link heartbeats that tell nothing are passed over. A WireError means: close the connection. */
 export class MessageDecoder {
-  readonly #gatherer = new FrameGatherer();
+  readonly #frameBuffer = new FrameBuffer();
 
   push(chunk: Uint8Array): Message[] {
-    return this.#gatherer.push(chunk, readMessageFrame);
+    return this.#frameBuffer.push(chunk, readMessageFrame);
   }
 }
 
-function readMessageFrame(buffer: Uint8Array, start: number): Found {
+function readMessageFrame(buffer: Uint8Array, start: number): FrameResult {
   const body = readBody(buffer, start, start);
   if (typeof body === "number") return { end: undefined, needed: body };
   const message = decodeMessage(body);
@@ -165,7 +165,7 @@ function readMessageFrame(buffer: Uint8Array, start: number): Found {
 
 /** Reads one msgappv2 stream: a fresh one for each connection. A WireError means: close the connection. */
 export class MsgAppDecoder {
-  readonly #gatherer = new FrameGatherer();
+  readonly #frameBuffer = new FrameBuffer();
   readonly #local: NodeId;
   readonly #remote: NodeId;
   #term: Term = 0;
@@ -177,10 +177,10 @@ export class MsgAppDecoder {
   }
 
   push(chunk: Uint8Array): Message[] {
-    return this.#gatherer.push(chunk, (buffer, start) => this.#read(buffer, start));
+    return this.#frameBuffer.push(chunk, (buffer, start) => this.#read(buffer, start));
   }
 
-  #read(buffer: Uint8Array, start: number): Found {
+  #read(buffer: Uint8Array, start: number): FrameResult {
     const kind: number = buffer[start] ?? LINK_HEARTBEAT;
     switch (kind) {
       case LINK_HEARTBEAT:
@@ -194,7 +194,7 @@ export class MsgAppDecoder {
     }
   }
 
-  #readEntries(buffer: Uint8Array, start: number): Found {
+  #readEntries(buffer: Uint8Array, start: number): FrameResult {
     let position = start + 1;
     const count = readLength(buffer, position);
     if (count === undefined) return { end: undefined, needed: position + 8 - start };
@@ -208,13 +208,13 @@ export class MsgAppDecoder {
     }
     const commit = readLength(buffer, position);
     if (commit === undefined) return { end: undefined, needed: position + 8 - start };
-    const message = this.#rebuilt(entries, commit);
+    const message = this.#reconstructAppend(entries, commit);
     this.#index += count;
     return { end: position + 8, message };
   }
 
   /** The append that both ends could foretell, but for its entries and its commit index. */
-  #rebuilt(entries: readonly Entry[], commit: Index): Message {
+  #reconstructAppend(entries: readonly Entry[], commit: Index): Message {
     return {
       type: MessageType.App,
       to: this.#local,
@@ -233,7 +233,7 @@ export class MsgAppDecoder {
     };
   }
 
-  #readWhole(buffer: Uint8Array, start: number): Found {
+  #readWhole(buffer: Uint8Array, start: number): FrameResult {
     const body = readBody(buffer, start, start + 1);
     if (typeof body === "number") return { end: undefined, needed: body };
     const message = decodeMessage(body);
@@ -256,7 +256,7 @@ function writeLength(writer: WireWriter, value: number): void {
 function readLength(buffer: Uint8Array, position: number): number | undefined {
   if (buffer.length - position < 8) return undefined;
   let value = 0;
-  for (let at = position; at < position + 8; at++) value = value * 256 + (buffer[at] ?? 0);
+  for (let offset = position; offset < position + 8; offset++) value = value * 256 + (buffer[offset] ?? 0);
   if (!Number.isSafeInteger(value)) throw new WireError("a length exceeds 2^53");
   return value;
 }

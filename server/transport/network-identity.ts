@@ -4,7 +4,7 @@ import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
 /** The oldest cluster that etcd 3.6 talks to. */
 const MIN_CLUSTER_VERSION = "3.0.0";
 /** What a peer without version headers counts as. */
-const ANCIENT_VERSION = "2.0.0";
+const FALLBACK_VERSION = "2.0.0";
 
 /** Who this member is to its peers. */
 export interface NetworkIdentity {
@@ -32,23 +32,23 @@ export function raftHeaders({
 }
 
 /** Why a request to a raft endpoint is not served, in etcd's words and order; undefined: it is, as far as etcd knows. */
-export function incompatibility(headers: IncomingHttpHeaders, identity: NetworkIdentity): string | undefined {
-  const theirs = majorMinor(headerOf(headers, "x-server-version") ?? ANCIENT_VERSION);
-  const theirLowest = majorMinor(headerOf(headers, "x-min-cluster-version") ?? ANCIENT_VERSION);
-  if (theirs < majorMinor(MIN_CLUSTER_VERSION) || theirLowest > majorMinor(identity.etcdVersion))
+export function validatePeerHeaders(headers: IncomingHttpHeaders, identity: NetworkIdentity): string | undefined {
+  const peerVersion = majorMinor(getHeader(headers, "x-server-version") ?? FALLBACK_VERSION);
+  const peerMinVersion = majorMinor(getHeader(headers, "x-min-cluster-version") ?? FALLBACK_VERSION);
+  if (peerVersion < majorMinor(MIN_CLUSTER_VERSION) || peerMinVersion > majorMinor(identity.etcdVersion))
     return "incompatible version";
-  return headerOf(headers, "x-etcd-cluster-id") === hexId(identity.clusterId) ? undefined : "cluster ID mismatch";
+  return getHeader(headers, "x-etcd-cluster-id") === hexId(identity.clusterId) ? undefined : "cluster ID mismatch";
 }
 
 /** A header's value; several of one name count as their first. */
-export function headerOf(headers: IncomingHttpHeaders, name: string): string | undefined {
+export function getHeader(headers: IncomingHttpHeaders, name: string): string | undefined {
   const value = headers[name.toLowerCase()];
   return Array.isArray(value) ? value[0] : value;
 }
 
 /** Where the sender of a request to a raft endpoint can be reached, as it says. */
 export function senderUrls(headers: IncomingHttpHeaders): readonly string[] {
-  return (headerOf(headers, "x-peerurls") ?? "").split(",").filter((url) => URL.canParse(url));
+  return (getHeader(headers, "x-peerurls") ?? "").split(",").filter((url) => URL.canParse(url));
 }
 
 /** An id as it stands in headers and paths; undefined if it is none. */

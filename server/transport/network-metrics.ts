@@ -17,12 +17,12 @@ export interface NetworkMetrics {
   sendingSnapshot(to: NodeId): () => void;
   receivingSnapshot(from: NodeId): () => void;
   snapshotSent(to: NodeId, isDelivered: boolean, seconds: number): void;
-  snapshotReceived(from: NodeId, isTaken: boolean, seconds: number): void;
+  snapshotReceived(from: NodeId, isAccepted: boolean, seconds: number): void;
 }
 
 /** The counters of a real registry, or ones that forget where there is none. */
 export function networkMetrics(metrics: Metrics | undefined): NetworkMetrics {
-  if (!metrics) return FORGETFUL;
+  if (!metrics) return NOOP_METRICS;
   const counter = (name: string, help: string, ...labels: string[]) =>
     metrics.counter(`etcd_network_${name}`, help, labels);
   const sent = byteCounts(metrics, "peer_sent_bytes_total", "The total number of bytes sent to peers.", "To");
@@ -78,7 +78,7 @@ function byteCounts(
   label: string,
 ): (peer: NodeId, bytes: number) => void {
   const counts = new Map<NodeId, number>();
-  metrics.counterOf(`etcd_network_${name}`, help, () =>
+  metrics.counterFunc(`etcd_network_${name}`, help, () =>
     Array.from(counts, ([peer, value]) => ({ labels: { [label]: hexId(peer) }, value })),
   );
   return (peer, bytes) => {
@@ -87,9 +87,9 @@ function byteCounts(
 }
 
 /** Snapshots on their way, by peer. */
-function inflights(metrics: Metrics, direction: "send" | "receive", label: string): (peer: NodeId) => () => void {
+function inflightGauge(metrics: Metrics, direction: "send" | "receive", label: string): (peer: NodeId) => () => void {
   const counts = new Map<NodeId, number>();
-  metrics.gaugeOf(
+  metrics.gaugeFunc(
     `etcd_network_snapshot_${direction}_inflights_total`,
     `Total number of inflight snapshot ${direction}s`,
     () => Array.from(counts, ([peer, value]) => ({ labels: { [label]: hexId(peer) }, value })),
@@ -108,7 +108,7 @@ function inflights(metrics: Metrics, direction: "send" | "receive", label: strin
 function snapshotMetrics(
   metrics: Metrics,
 ): Pick<NetworkMetrics, "snapshotSent" | "snapshotReceived" | "sendingSnapshot" | "receivingSnapshot"> {
-  const made = (direction: "send" | "receive", label: string) => ({
+  const createMetrics = (direction: "send" | "receive", label: string) => ({
     successes: metrics.counter(
       `etcd_network_snapshot_${direction}_success`,
       `Total number of successful snapshot ${direction}s`,
@@ -126,8 +126,8 @@ function snapshotMetrics(
       [label],
     ),
   });
-  const sends = made("send", "To");
-  const receives = made("receive", "From");
+  const sends = createMetrics("send", "To");
+  const receives = createMetrics("receive", "From");
   const count = ({ successes, failures, durations }: typeof sends, labels: Record<string, string>) => ({
     add(isSuccess: boolean, seconds: number): void {
       (isSuccess ? successes : failures).add(1, labels);
@@ -135,14 +135,14 @@ function snapshotMetrics(
     },
   });
   return {
-    sendingSnapshot: inflights(metrics, "send", "To"),
-    receivingSnapshot: inflights(metrics, "receive", "From"),
+    sendingSnapshot: inflightGauge(metrics, "send", "To"),
+    receivingSnapshot: inflightGauge(metrics, "receive", "From"),
     snapshotSent: (to, isDelivered, seconds) => count(sends, { To: hexId(to) }).add(isDelivered, seconds),
-    snapshotReceived: (from, isTaken, seconds) => count(receives, { From: hexId(from) }).add(isTaken, seconds),
+    snapshotReceived: (from, isAccepted, seconds) => count(receives, { From: hexId(from) }).add(isAccepted, seconds),
   };
 }
 
-const FORGETFUL: NetworkMetrics = {
+const NOOP_METRICS: NetworkMetrics = {
   sentBytes: () => undefined,
   receivedBytes: () => undefined,
   sendFailed: () => undefined,

@@ -3,12 +3,17 @@ import { hexId, type ClusterId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { EntryOutcome, PeerCalls } from "../ports/network.ts";
-import { decodeRenewed, decodeTimeToLive, encodeRenewal, encodeTimeToLiveQuestion } from "./lease-messages.ts";
+import {
+  decodeRenewResponse,
+  decodeTimeToLiveResponse,
+  encodeRenewRequest,
+  encodeTimeToLiveRequest,
+} from "./lease-messages.ts";
 import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
-import { headerOf, parseHexId } from "./network-identity.ts";
+import { getHeader, parseHexId } from "./network-identity.ts";
 import { CallLimiter } from "./call-limiter.ts";
-import type { PeerCall, PeerAnswer, PeerClient } from "./peer-client.ts";
-import { faultIn } from "./peer-fault-texts.ts";
+import type { PeerCall, PeerResponse, PeerClient } from "./peer-client.ts";
+import { findFault } from "./peer-fault-texts.ts";
 import { parseHashKv, parseMembers, parseVersion } from "./peer-json.ts";
 
 export interface PeerCallsOptions {
@@ -20,44 +25,45 @@ export interface PeerCallsOptions {
 
 /** Requests to another member's peer port, over connections that are kept. */
 export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerCalls {
-  const ask = asker(client, clock);
+  const send = makeSender(client, clock);
   const protobuf = { "Content-Type": "application/protobuf" };
   return {
-    version: (urls, timeoutMs) => ask(urls, timeoutMs, { path: "/version" }, ({ body }) => parseVersion(textOf(body))),
+    version: (urls, timeoutMs) =>
+      send(urls, timeoutMs, { path: "/version" }, ({ body }) => parseVersion(decodeUtf8(body))),
     members: (urls, timeoutMs) =>
-      ask(urls, timeoutMs, { path: "/members" }, ({ headers, body }) => {
-        const id = parseHexId(headerOf(headers, "x-etcd-cluster-id") ?? "");
+      send(urls, timeoutMs, { path: "/members" }, ({ headers, body }) => {
+        const id = parseHexId(getHeader(headers, "x-etcd-cluster-id") ?? "");
         if (id === undefined) throw new SyntaxError("the response has no cluster ID");
-        const applied = Number(headerOf(headers, APPLIED_HEADER)) || undefined;
-        const appliedTerm = Number(headerOf(headers, APPLIED_TERM_HEADER)) || undefined;
-        return { clusterId: id, members: parseMembers(textOf(body)), applied, appliedTerm };
+        const applied = Number(getHeader(headers, APPLIED_HEADER)) || undefined;
+        const appliedTerm = Number(getHeader(headers, APPLIED_TERM_HEADER)) || undefined;
+        return { clusterId: id, members: parseMembers(decodeUtf8(body)), applied, appliedTerm };
       }),
     downgradeEnabled: (urls, timeoutMs) =>
-      ask(urls, timeoutMs, { path: "/downgrade/enabled" }, ({ body }) => parseBoolean(textOf(body))),
+      send(urls, timeoutMs, { path: "/downgrade/enabled" }, ({ body }) => parseBoolean(decodeUtf8(body))),
     renewLease: (urls, id, timeoutMs) =>
-      ask(
+      send(
         urls,
         timeoutMs,
-        { method: "POST", path: "/leases", headers: protobuf, body: encodeRenewal(id), faultOf: leaseFault },
-        ({ body }) => decodeRenewed(body, id),
+        { method: "POST", path: "/leases", headers: protobuf, body: encodeRenewRequest(id), faultOf: leaseFault },
+        ({ body }) => decodeRenewResponse(body, id),
       ),
     leaseTimeToLive(urls, id, keys, timeoutMs) {
-      const body = encodeTimeToLiveQuestion(id, keys);
-      const question = {
+      const body = encodeTimeToLiveRequest(id, keys);
+      const request = {
         method: "POST",
         path: "/leases/internal",
         headers: protobuf,
         body,
         faultOf: leaseFault,
       } as const;
-      return ask(urls, timeoutMs, question, (answer) => decodeTimeToLive(answer.body, id));
+      return send(urls, timeoutMs, request, (response) => decodeTimeToLiveResponse(response.body, id));
     },
     promote: (urls, id, timeoutMs) =>
-      ask(
+      send(
         urls,
         timeoutMs,
         { method: "POST", path: `/members/promote/${String(id)}`, faultOf: promoteFault },
-        ({ body }) => parseMembers(textOf(body)),
+        ({ body }) => parseMembers(decodeUtf8(body)),
       ),
     hashKv(urls, revision, timeoutMs) {
       const headers = {
@@ -65,13 +71,13 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         ...(clusterId !== undefined && { "X-Etcd-Cluster-Id": hexId(clusterId) }),
       };
       const body = JSON.stringify(revision === 0 ? {} : { revision });
-      const question = { path: "/members/hashkv", headers, body, faultOf: hashFault };
-      return ask(urls, timeoutMs, question, (answer) => parseHashKv(textOf(answer.body)));
+      const request = { path: "/members/hashkv", headers, body, faultOf: hashFault };
+      return send(urls, timeoutMs, request, (response) => parseHashKv(decodeUtf8(response.body)));
     },
     async entryOutcome(urls, index, timeoutMs) {
       try {
-        const question = { path: `${ENTRY_PREFIX}${String(index)}`, faultOf: entryFault };
-        return await ask(urls, timeoutMs, question, ({ body }) => parseEntryOutcome(textOf(body)));
+        const request = { path: `${ENTRY_PREFIX}${String(index)}`, faultOf: entryFault };
+        return await send(urls, timeoutMs, request, ({ body }) => parseEntryOutcome(decodeUtf8(body)));
       } catch (error) {
         // etcd does not know the question, and ends where it cannot apply an entry.
         if (error instanceof DomainError && error.fault === "not-capable") return "applied";
@@ -81,20 +87,20 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
   };
 }
 
-interface Question {
+interface CallSpec {
   readonly method?: "GET" | "POST";
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | string;
   /** The outcome that an answer other than 200 means; undefined: this URL failed. */
-  readonly faultOf?: (answer: PeerAnswer) => DomainError | undefined;
+  readonly faultOf?: (response: PeerResponse) => DomainError | undefined;
 }
 
 /** Asks the URLs of one peer in turn, each with its share of the time; the first answer counts. */
-function asker(client: PeerClient, clock: Clock) {
+function makeSender(client: PeerClient, clock: Clock) {
   /** By URL: there are as many as members have had. */
   const limiters = new Map<string, CallLimiter>();
-  const limitedCall = async (call: PeerCall): Promise<PeerAnswer> => {
+  const limitedCall = async (call: PeerCall): Promise<PeerResponse> => {
     const limiter = limiters.get(call.url) ?? new CallLimiter(clock);
     limiters.set(call.url, limiter);
     const deadlineMs = clock.monotonicMs() + call.timeoutMs;
@@ -105,8 +111,8 @@ function asker(client: PeerClient, clock: Clock) {
   return async <T>(
     urls: readonly string[],
     timeoutMs: number,
-    { method = "GET", path, headers = {}, body, faultOf }: Question,
-    read: (answer: PeerAnswer) => T,
+    { method = "GET", path, headers = {}, body, faultOf }: CallSpec,
+    read: (response: PeerResponse) => T,
   ): Promise<T> => {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     // A second renewal renews again, and a second promotion is refused.
@@ -115,12 +121,12 @@ function asker(client: PeerClient, clock: Clock) {
     for (const [i, url] of urls.entries()) {
       const shareMs = (deadlineMs - clock.monotonicMs()) / (urls.length - i);
       try {
-        const answer = await limitedCall({ ...call, url, timeoutMs: Math.ceil(shareMs) });
-        if (answer.status === 200) return readOrName(answer, read, `${method} ${url}${path}`);
-        const fault = faultOf?.(answer);
+        const response = await limitedCall({ ...call, url, timeoutMs: Math.ceil(shareMs) });
+        if (response.status === 200) return parseResponse(response, read, `${method} ${url}${path}`);
+        const fault = faultOf?.(response);
         if (fault) throw fault;
-        const said = textOf(answer.body).trim().slice(0, 200);
-        failure = new PeerCallError(`${method} ${url}${path}: HTTP status ${String(answer.status)}: ${said}`);
+        const bodyText = decodeUtf8(response.body).trim().slice(0, 200);
+        failure = new PeerCallError(`${method} ${url}${path}: HTTP status ${String(response.status)}: ${bodyText}`);
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         failure = error;
@@ -130,31 +136,31 @@ function asker(client: PeerClient, clock: Clock) {
   };
 }
 
-function readOrName<T>(answer: PeerAnswer, read: (answer: PeerAnswer) => T, request: string): T {
+function parseResponse<T>(response: PeerResponse, read: (response: PeerResponse) => T, description: string): T {
   try {
-    return read(answer);
+    return read(response);
   } catch (error) {
-    throw new PeerCallError(`${request}: ${(error as Error).message}`, { cause: error });
+    throw new PeerCallError(`${description}: ${(error as Error).message}`, { cause: error });
   }
 }
 
-function leaseFault({ status }: PeerAnswer): DomainError | undefined {
+function leaseFault({ status }: PeerResponse): DomainError | undefined {
   if (status === 404) return new DomainError("lease-not-found");
   return status === 408 ? new DomainError("timeout-wait-applied") : undefined;
 }
 
-function promoteFault({ status, body }: PeerAnswer): DomainError | undefined {
+function promoteFault({ status, body }: PeerResponse): DomainError | undefined {
   if (status === 408) return new DomainError("timeout");
   if (status === 404) return new DomainError("member-not-found");
-  return status === 412 ? faultIn(textOf(body), ["learner-not-ready", "member-not-learner"]) : undefined;
+  return status === 412 ? findFault(decodeUtf8(body), ["learner-not-ready", "member-not-learner"]) : undefined;
 }
 
-function hashFault({ status, body }: PeerAnswer): DomainError | undefined {
-  if (status === 400) return faultIn(textOf(body), ["compacted", "future-revision"]);
-  return status === 412 ? faultIn(textOf(body), ["cluster-id-mismatch"]) : undefined;
+function hashFault({ status, body }: PeerResponse): DomainError | undefined {
+  if (status === 400) return findFault(decodeUtf8(body), ["compacted", "future-revision"]);
+  return status === 412 ? findFault(decodeUtf8(body), ["cluster-id-mismatch"]) : undefined;
 }
 
-function entryFault({ status }: PeerAnswer): DomainError | undefined {
+function entryFault({ status }: PeerResponse): DomainError | undefined {
   return status === 404 ? new DomainError("not-capable") : undefined;
 }
 
@@ -168,6 +174,6 @@ function parseBoolean(text: string): boolean {
   return text === "true";
 }
 
-function textOf(body: Buffer): string {
+function decodeUtf8(body: Buffer): string {
   return body.toString("utf8");
 }

@@ -14,7 +14,7 @@ const MAX_IDLE_CONNECTIONS = 32;
 /** How often the system asks a silent connection for a sign of life; some ten without an answer end it. */
 const TCP_KEEPALIVE_MS = 5000;
 /** The longest answer to a call; /members is the largest. */
-const MAX_ANSWER_BYTES = 16 * 1024 * 1024;
+const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 
 /** Opens a connection to a peer that is secured; a peer that is not who it should be is never sent anything. */
 export type PeerTls = (options: ConnectionOptions) => TLSSocket;
@@ -44,7 +44,7 @@ export interface PeerCall extends PeerRequest {
   readonly isIdempotent?: boolean;
 }
 
-export interface PeerAnswer {
+export interface PeerResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -53,38 +53,41 @@ export interface PeerAnswer {
 /** HTTP requests to peers, over connections that are kept or over ones of their own. */
 export class PeerClient {
   readonly #options: PeerClientOptions;
-  readonly #kept: Agents;
-  readonly #own: Agents;
+  readonly #pooledAgents: Agents;
+  readonly #dedicatedAgents: Agents;
   readonly #schemes: DialSchemes;
 
   constructor(options: PeerClientOptions) {
     this.#options = options;
-    this.#schemes = new DialSchemes(options.security ?? "as-urls-say");
-    const kept = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxFreeSockets: MAX_IDLE_CONNECTIONS };
-    this.#kept = agents(kept, options.tls);
-    this.#own = agents({ keepAlive: false }, options.tls);
+    this.#schemes = new DialSchemes(options.security ?? "by-url-scheme");
+    const poolOptions = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxFreeSockets: MAX_IDLE_CONNECTIONS };
+    this.#pooledAgents = agents(poolOptions, options.tls);
+    this.#dedicatedAgents = agents({ keepAlive: false }, options.tls);
   }
 
   /** A request over a connection of its own, for what goes on long; the caller ends it. */
   open(request: PeerRequest): ClientRequest {
-    return this.#start(request, this.#own).request;
+    return this.#start(request, this.#dedicatedAgents).request;
   }
 
   /** A whole request and its whole answer, over a kept connection. Rejects with a PeerCallError. */
-  async call(call: PeerCall): Promise<PeerAnswer> {
+  async call(call: PeerCall): Promise<PeerResponse> {
     const deadlineMs = this.#options.clock.monotonicMs() + call.timeoutMs;
     // Without a length Node sends the body of a GET as if it were the next request.
     const length = call.body === undefined ? {} : { "Content-Length": String(Buffer.byteLength(call.body)) };
-    let isSecondWay = false;
+    let hasSwitchedScheme = false;
     for (;;) {
-      const { request, attempt } = this.#start({ ...call, headers: { ...call.headers, ...length } }, this.#kept);
+      const { request, attempt } = this.#start(
+        { ...call, headers: { ...call.headers, ...length } },
+        this.#pooledAgents,
+      );
       try {
         return await this.#complete(request, call, deadlineMs - this.#options.clock.monotonicMs());
       } catch (error) {
         // The peer closed the kept connection just when we used it again.
         if (call.isIdempotent && request.reusedSocket && isReset(error)) continue;
-        if (call.isIdempotent && attempt.hasOtherWay && !isSecondWay) {
-          isSecondWay = true;
+        if (call.isIdempotent && attempt.canSwitchScheme && !hasSwitchedScheme) {
+          hasSwitchedScheme = true;
           continue;
         }
         throw new PeerCallError(`${call.method} ${call.url}${call.path}: ${(error as Error).message}`, {
@@ -96,51 +99,52 @@ export class PeerClient {
 
   /** Cuts every connection. */
   close(): void {
-    for (const { http, https } of [this.#kept, this.#own]) {
+    for (const { http, https } of [this.#pooledAgents, this.#dedicatedAgents]) {
       http.destroy();
       https.destroy();
     }
   }
 
-  #start({ method, url, path, headers }: PeerRequest, { http, https }: Agents): Started {
-    const target = targetOf(url);
+  #start({ method, url, path, headers }: PeerRequest, { http, https }: Agents): StartedRequest {
+    const target = parseTarget(url);
     const address = Object.values(target.options).join(":");
-    const isSecured = this.#schemes.isSecured(address, target.isTls);
+    const useTls = this.#schemes.shouldUseTls(address, target.isTls);
     const { localAddress } = this.#options;
     const options = { ...target.options, method, path, headers, ...(localAddress !== undefined && { localAddress }) };
-    const request = isSecured ? requestHttps({ ...options, agent: https }) : requestHttp({ ...options, agent: http });
-    this.#limitDial(request, isSecured ? "secureConnect" : "connect");
-    return { request, attempt: this.#watch(request, address, isSecured) };
+    const request = useTls ? requestHttps({ ...options, agent: https }) : requestHttp({ ...options, agent: http });
+    this.#setDialTimeout(request, useTls ? "secureConnect" : "connect");
+    return { request, attempt: this.#trackScheme(request, address, useTls) };
   }
 
   /**
    * Learns from a connection that fails how the peer wants to be called. Where both ways are possible a certificate that either side
    * refuses is no reason to stay apart.
    */
-  #watch(request: ClientRequest, address: string, isSecured: boolean): Attempt {
-    const attempt = { hasOtherWay: false };
-    let isThere = false;
-    let isAnswered = false;
+  #trackScheme(request: ClientRequest, address: string, useTls: boolean): Attempt {
+    const attempt = { canSwitchScheme: false };
+    let isConnected = false;
+    let hasResponded = false;
     request.once("socket", (socket) => {
-      isThere = !socket.connecting;
-      isAnswered = request.reusedSocket;
-      if (socket.connecting) socket.once("connect", () => (isThere = true));
+      isConnected = !socket.connecting;
+      hasResponded = request.reusedSocket;
+      if (socket.connecting) socket.once("connect", () => (isConnected = true));
     });
-    request.once("response", () => (isAnswered = true));
+    request.once("response", () => (hasResponded = true));
     request.once("error", ({ code }: NodeJS.ErrnoException) => {
-      if (!isThere) this.#schemes.notThere(address);
+      if (!isConnected) this.#schemes.onUnreachable(address);
       // Who is slow has understood.
-      else if (!isAnswered && code !== TOO_LATE) attempt.hasOtherWay = this.#schemes.notUnderstood(address, isSecured);
+      else if (!hasResponded && code !== TIMEOUT_CODE)
+        attempt.canSwitchScheme = this.#schemes.onProtocolFailure(address, useTls);
     });
     return attempt;
   }
 
-  #limitDial(request: ClientRequest, connected: "connect" | "secureConnect"): void {
+  #setDialTimeout(request: ClientRequest, connected: "connect" | "secureConnect"): void {
     const { clock, dialTimeoutMs } = this.#options;
     request.once("socket", (socket) => {
       if (!socket.connecting) return;
       const timer = clock.after(dialTimeoutMs, () => {
-        request.destroy(tooLate(`no connection within ${String(dialTimeoutMs)} ms`));
+        request.destroy(timeoutError(`no connection within ${String(dialTimeoutMs)} ms`));
       });
       socket.once(connected, () => {
         timer.cancel();
@@ -153,15 +157,15 @@ export class PeerClient {
     });
   }
 
-  #complete(request: ClientRequest, { body, timeoutMs }: PeerCall, leftMs: number): Promise<PeerAnswer> {
+  #complete(request: ClientRequest, { body, timeoutMs }: PeerCall, remainingMs: number): Promise<PeerResponse> {
     return new Promise((resolve, reject) => {
-      const timer = this.#options.clock.after(Math.max(leftMs, 1), () => {
-        request.destroy(tooLate(`no response within ${String(timeoutMs)} ms`));
+      const timer = this.#options.clock.after(Math.max(remainingMs, 1), () => {
+        request.destroy(timeoutError(`no response within ${String(timeoutMs)} ms`));
       });
       request.on("close", () => {
         timer.cancel();
       });
-      answerTo(request).then(resolve, reject);
+      awaitResponse(request).then(resolve, reject);
       request.end(body);
     });
   }
@@ -170,19 +174,19 @@ export class PeerClient {
 /** What became of a request's connection. */
 interface Attempt {
   /** The peer did not understand it, and may the other way, with TLS or without. */
-  readonly hasOtherWay: boolean;
+  readonly canSwitchScheme: boolean;
 }
 
-interface Started {
+interface StartedRequest {
   readonly request: ClientRequest;
   readonly attempt: Attempt;
 }
 
 /** As the system has it for connections. */
-const TOO_LATE = "ETIMEDOUT";
+const TIMEOUT_CODE = "ETIMEDOUT";
 
-function tooLate(message: string): Error {
-  return Object.assign(new Error(message), { code: TOO_LATE });
+function timeoutError(message: string): Error {
+  return Object.assign(new Error(message), { code: TIMEOUT_CODE });
 }
 
 function isReset(error: unknown): boolean {
@@ -190,12 +194,12 @@ function isReset(error: unknown): boolean {
 }
 
 /** The whole answer to a request; rejects if there is none, or if it is cut short or too long. */
-export function answerTo(request: ClientRequest): Promise<PeerAnswer> {
+export function awaitResponse(request: ClientRequest): Promise<PeerResponse> {
   return new Promise((resolve, reject) => {
     let hasResponse = false;
     request.on("response", (response) => {
       hasResponse = true;
-      readAnswer(response).then(resolve, reject);
+      readResponse(response).then(resolve, reject);
     });
     request.on("error", reject);
     request.on("close", () => {
@@ -205,12 +209,12 @@ export function answerTo(request: ClientRequest): Promise<PeerAnswer> {
 }
 
 /** The body of an answer and what goes with it. */
-export async function readAnswer(response: IncomingMessage): Promise<PeerAnswer> {
+export async function readResponse(response: IncomingMessage): Promise<PeerResponse> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > MAX_ANSWER_BYTES) throw new Error(`the response exceeds ${String(MAX_ANSWER_BYTES)} bytes`);
+    if (length > MAX_RESPONSE_BYTES) throw new Error(`the response exceeds ${String(MAX_RESPONSE_BYTES)} bytes`);
     chunks.push(chunk);
   }
   return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };
@@ -234,7 +238,7 @@ interface Target {
   readonly options: { readonly host: string; readonly port: string } | { readonly socketPath: string };
 }
 
-function targetOf(url: string): Target {
+function parseTarget(url: string): Target {
   const [, isSecure, socketPath] = /^unix(s?):\/\/(.+)$/.exec(url) ?? [];
   if (socketPath !== undefined) return { isTls: isSecure === "s", options: { socketPath } };
   const { protocol, hostname, port } = new URL(url);

@@ -1,29 +1,29 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type Index, type NodeId } from "../base/ids.ts";
-import type { DataDifference } from "../ports/peer-handlers.ts";
-import { headerOf, parseHexId } from "./network-identity.ts";
-import { PeerProcesses, type PeerProcessesOptions } from "./peer-processes.ts";
+import type { DataMismatch } from "../ports/peer-handlers.ts";
+import { getHeader, parseHexId } from "./network-identity.ts";
+import { PeerProcessCheck, type PeerProcessCheckOptions } from "./peer-processes.ts";
 
 /** Which logs the other members have; a founder that comes with another one has lost its disk. */
 export interface PeerLogs {
-  of(member: NodeId): string | undefined;
+  logId(member: NodeId): string | undefined;
   /** The one that it founded the cluster with, if that is known. */
-  firstOf(member: NodeId): string | undefined;
-  learn(member: NodeId, log: string, isFounders: boolean): void;
-  appliedBy(member: NodeId): Index;
-  learnApplied(member: NodeId, applied: Index): void;
+  bootstrapLogId(member: NodeId): string | undefined;
+  recordLogId(member: NodeId, log: string, isBootstrapLog: boolean): void;
+  appliedIndex(member: NodeId): Index;
+  recordAppliedIndex(member: NodeId, applied: Index): void;
 }
 
-export interface PeerDataOptions extends PeerProcessesOptions {
+export interface PeerDataCheckOptions extends PeerProcessCheckOptions {
   readonly selfId: NodeId;
   /** What this member's log began after; undefined if it joined a running cluster, or if that is not known. */
   readonly dataOrigin?: string | undefined;
   /** Tells this member's log from that which it may have had on another disk: 64 bits, hexadecimal. */
-  readonly log?: string | undefined;
+  readonly logId?: string | undefined;
   readonly logs?: PeerLogs | undefined;
   /** Whether this member knows a leader, so that its cluster works. */
-  readonly isLed: () => boolean;
-  readonly onJoinedAgain: (member: NodeId) => void;
+  readonly hasLeader: () => boolean;
+  readonly onRejoined: (member: NodeId) => void;
   readonly isKnown: (id: NodeId) => boolean;
 }
 
@@ -36,37 +36,37 @@ const KNOWN_LOG = "X-Kvorum-Known-Log";
 const FIRST_LOG = "X-Kvorum-First-Log";
 /** How far that member had applied its log, on whichever disk. */
 const KNOWN_APPLIED = "X-Kvorum-Known-Applied";
-const IS_LED = "X-Kvorum-Is-Led";
+const HAS_LEADER = "X-Kvorum-Is-Led";
 
 /**
  * Members compare their data before raft hears of each other. A founder begins with the same entries each time, so raft cannot tell
  * one that began after another snapshot, or that has forgotten on a new disk what it promised.
  */
-export class PeerData {
-  readonly processes: PeerProcesses;
-  readonly #options: PeerDataOptions;
+export class PeerDataCheck {
+  readonly processes: PeerProcessCheck;
+  readonly #options: PeerDataCheckOptions;
   readonly #etcdMembers = new Set<NodeId>();
 
-  constructor(options: PeerDataOptions) {
+  constructor(options: PeerDataCheckOptions) {
     this.#options = options;
-    this.processes = new PeerProcesses(options);
+    this.processes = new PeerProcessCheck(options);
   }
 
   /** What this member says of its data to a peer. */
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
-    const { selfId, dataOrigin, log, logs, isLed } = this.#options;
-    const known = peer === undefined ? undefined : logs?.of(peer);
-    const first = peer === undefined ? undefined : logs?.firstOf(peer);
+    const { selfId, dataOrigin, logId, logs, hasLeader } = this.#options;
+    const knownLog = peer === undefined ? undefined : logs?.logId(peer);
+    const bootstrapLog = peer === undefined ? undefined : logs?.bootstrapLogId(peer);
     return {
-      ...(first !== undefined && { [FIRST_LOG]: first }),
+      ...(bootstrapLog !== undefined && { [FIRST_LOG]: bootstrapLog }),
       ...(dataOrigin !== undefined && { [ORIGIN]: dataOrigin }),
-      ...(log !== undefined && { [LOG]: named(selfId, log), ...this.processes.headersFor(peer) }),
+      ...(logId !== undefined && { [LOG]: formatLogHeader(selfId, logId), ...this.processes.headersFor(peer) }),
       ...(peer !== undefined &&
-        known !== undefined && {
-          [KNOWN_LOG]: named(peer, known),
-          [KNOWN_APPLIED]: String(logs?.appliedBy(peer)),
+        knownLog !== undefined && {
+          [KNOWN_LOG]: formatLogHeader(peer, knownLog),
+          [KNOWN_APPLIED]: String(logs?.appliedIndex(peer)),
         }),
-      ...(isLed() && { [IS_LED]: "true" }),
+      ...(hasLeader() && { [HAS_LEADER]: "true" }),
     };
   }
 
@@ -74,34 +74,35 @@ export class PeerData {
    * Why the sender of these headers and this member must not hear each other; undefined: they may. Whoever joins a running cluster
    * names no origin: it has seen to it that nobody needs what an earlier disk held (`volume/bootstrap`).
    */
-  differenceIn(headers: IncomingHttpHeaders): DataDifference | undefined {
-    const { selfId, dataOrigin, log, logs } = this.#options;
-    const theirOrigin = headerOf(headers, ORIGIN);
-    if (theirOrigin !== undefined && dataOrigin !== undefined && theirOrigin !== dataOrigin) return "beginning";
+  findMismatch(headers: IncomingHttpHeaders): DataMismatch | undefined {
+    const { selfId, dataOrigin, logId, logs } = this.#options;
+    const peerOrigin = getHeader(headers, ORIGIN);
+    if (peerOrigin !== undefined && dataOrigin !== undefined && peerOrigin !== dataOrigin) return "origin";
     // A founder's first disk may come back after a start without it: then it is an older copy.
-    const ours = logIn(headers, KNOWN_LOG);
-    const isUnknown = log !== undefined && ours?.member === selfId && ours.log !== log;
-    if (isUnknown && dataOrigin !== undefined && (headerOf(headers, FIRST_LOG) ?? log) !== log)
-      return headerOf(headers, IS_LED) === undefined ? "our-disk" : "outlived";
-    const theirs = logIn(headers, LOG);
-    const first = theirs && logs?.firstOf(theirs.member);
-    if (theirOrigin !== undefined && first !== undefined && theirs?.log !== first) return "their-disk";
-    return isUnknown ? "unlearned" : undefined;
+    const recordedLog = parseLogHeader(headers, KNOWN_LOG);
+    const isLogUnrecorded = logId !== undefined && recordedLog?.member === selfId && recordedLog.log !== logId;
+    if (isLogUnrecorded && dataOrigin !== undefined && (getHeader(headers, FIRST_LOG) ?? logId) !== logId)
+      return getHeader(headers, HAS_LEADER) === undefined ? "self-lost-disk" : "superseded";
+    const peerLog = parseLogHeader(headers, LOG);
+    const bootstrapLog = peerLog && logs?.bootstrapLogId(peerLog.member);
+    if (peerOrigin !== undefined && bootstrapLog !== undefined && peerLog?.log !== bootstrapLog)
+      return "peer-lost-disk";
+    return isLogUnrecorded ? "rejoin-pending" : undefined;
   }
 
   /** The same for a peer of this cluster, whose log is then compared with this member's. */
-  meet(peer: NodeId, headers: IncomingHttpHeaders): DataDifference | undefined {
+  checkPeer(peer: NodeId, headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, comparison, isKnown } = this.#options;
-    const difference = this.differenceIn(headers);
-    if (difference || logIn(headers, LOG)?.member !== peer) return difference;
-    const applied = Number(headerOf(headers, KNOWN_APPLIED));
-    if (logIn(headers, KNOWN_LOG)?.member === selfId && Number.isSafeInteger(applied))
-      comparison.onRemembered(peer, applied);
-    return !isKnown(peer) || this.processes.meet(peer, headers) ? undefined : "history";
+    const mismatch = this.findMismatch(headers);
+    if (mismatch || parseLogHeader(headers, LOG)?.member !== peer) return mismatch;
+    const applied = Number(getHeader(headers, KNOWN_APPLIED));
+    if (parseLogHeader(headers, KNOWN_LOG)?.member === selfId && Number.isSafeInteger(applied))
+      comparison.onRecordedIndex(peer, applied);
+    return !isKnown(peer) || this.processes.compareLogs(peer, headers) ? undefined : "diverged";
   }
 
-  learnApplied(member: NodeId, applied: Index): void {
-    this.#options.logs?.learnApplied(member, applied);
+  recordAppliedIndex(member: NodeId, applied: Index): void {
+    this.#options.logs?.recordAppliedIndex(member, applied);
   }
 
   /** Whether a member was last heard without these headers. */
@@ -110,27 +111,27 @@ export class PeerData {
   }
 
   /** Remembers the log of a member that may be heard. */
-  learn(member: NodeId, headers: IncomingHttpHeaders): void {
-    const { logs, onJoinedAgain, onSetBack } = this.#options;
-    const theirs = logIn(headers, LOG);
-    if (theirs) this.#etcdMembers.delete(member);
+  recordPeer(member: NodeId, headers: IncomingHttpHeaders): void {
+    const { logs, onRejoined, onEntriesLost } = this.#options;
+    const peerLog = parseLogHeader(headers, LOG);
+    if (peerLog) this.#etcdMembers.delete(member);
     else this.#etcdMembers.add(member);
-    if (!logs || theirs?.member !== member) return;
-    const known = logs.of(member);
-    if (known === theirs.log) return;
-    logs.learn(member, theirs.log, headerOf(headers, ORIGIN) !== undefined);
-    if (known === undefined) return;
-    onSetBack(member);
-    onJoinedAgain(member);
+    if (!logs || peerLog?.member !== member) return;
+    const knownLog = logs.logId(member);
+    if (knownLog === peerLog.log) return;
+    logs.recordLogId(member, peerLog.log, getHeader(headers, ORIGIN) !== undefined);
+    if (knownLog === undefined) return;
+    onEntriesLost(member);
+    onRejoined(member);
   }
 }
 
-function named(member: NodeId, log: string): string {
+function formatLogHeader(member: NodeId, log: string): string {
   return `${hexId(member)} ${log}`;
 }
 
-function logIn(headers: IncomingHttpHeaders, name: string) {
-  const [, id = "", log = ""] = /^([0-9a-f]{1,16}) ([0-9a-f]{1,16})$/.exec(headerOf(headers, name) ?? "") ?? [];
+function parseLogHeader(headers: IncomingHttpHeaders, name: string) {
+  const [, id = "", log = ""] = /^([0-9a-f]{1,16}) ([0-9a-f]{1,16})$/.exec(getHeader(headers, name) ?? "") ?? [];
   const member = parseHexId(id);
   return member === undefined ? undefined : { member, log };
 }

@@ -1,7 +1,7 @@
 import { DomainError, type Fault } from "../base/domain-error.ts";
 
 /** How outcomes stand in the bodies of the peer port: etcd's words, by which members recognise them. */
-export const PEER_FAULT_TEXTS = {
+export const PEER_FAULT_MESSAGES = {
   "lease-not-found": "lease not found",
   "not-primary-lessor": "not a primary lessor",
   "timeout-wait-applied": "waiting for node to catch up its applied index has timed out",
@@ -15,12 +15,15 @@ export const PEER_FAULT_TEXTS = {
 } as const satisfies Partial<Record<Fault, string>>;
 
 /** The text of a fault; one that etcd has no words for goes by its name. */
-export function peerFaultText({ fault }: DomainError): string {
-  return (PEER_FAULT_TEXTS as Partial<Record<Fault, string>>)[fault] ?? fault;
+export function peerFaultMessage({ fault }: DomainError): string {
+  return (PEER_FAULT_MESSAGES as Partial<Record<Fault, string>>)[fault] ?? fault;
 }
 
 /** The first of the faults whose text stands in the body of an answer. */
-export function faultIn(body: string, faults: readonly (keyof typeof PEER_FAULT_TEXTS)[]): DomainError | undefined {
-  const fault = faults.find((candidate) => body.includes(PEER_FAULT_TEXTS[candidate]));
+export function findFault(
+  body: string,
+  faults: readonly (keyof typeof PEER_FAULT_MESSAGES)[],
+): DomainError | undefined {
+  const fault = faults.find((candidate) => body.includes(PEER_FAULT_MESSAGES[candidate]));
   return fault && new DomainError(fault);
 }

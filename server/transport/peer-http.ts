@@ -1,10 +1,15 @@
 import type { IncomingMessage, ServerOptions, ServerResponse } from "node:http";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
-import { isMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
-import { decodeRenewal, decodeTimeToLiveQuestion, encodeRenewed, encodeTimeToLive } from "./lease-messages.ts";
-import { headerOf } from "./network-identity.ts";
-import { peerFaultText } from "./peer-fault-texts.ts";
+import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
+import {
+  decodeRenewRequest,
+  decodeTimeToLiveRequest,
+  encodeRenewResponse,
+  encodeTimeToLiveResponse,
+} from "./lease-messages.ts";
+import { getHeader } from "./network-identity.ts";
+import { peerFaultMessage } from "./peer-fault-texts.ts";
 import { hashKvJson, membersJson, parseHashKvRequest, versionJson } from "./peer-json.ts";
 import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
 import type { PeerCaller } from "../ports/peer-handlers.ts";
@@ -40,16 +45,16 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
   const clusterId = hexId(options.handlers.clusterId);
   switch (path) {
     case "/members":
-      if (!isMethod(exchange, "GET")) return;
+      if (!requireMethod(exchange, "GET")) return;
       response.setHeader("X-Etcd-Cluster-Id", clusterId);
-      response.setHeader(APPLIED_HEADER, options.handlers.comparison.appliedToRemember());
+      response.setHeader(APPLIED_HEADER, options.handlers.comparison.appliedIndexToReport());
       response.setHeader(APPLIED_TERM_HEADER, options.handlers.comparison.end().appliedTerm);
       return sendBody(exchange, "application/json", membersJson(await options.handlers.members()));
     case "/version":
-      if (!isMethod(exchange, "GET")) return;
+      if (!requireMethod(exchange, "GET")) return;
       return sendBody(exchange, "application/json", versionJson(await options.handlers.version()));
     case "/downgrade/enabled":
-      if (!isMethod(exchange, "GET")) return;
+      if (!requireMethod(exchange, "GET")) return;
       response.setHeader("X-Etcd-Cluster-Id", clusterId);
       return serveDowngrade(exchange, options);
     case "/members/hashkv":
@@ -65,28 +70,30 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
 }
 
 async function serveEntryOutcome(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
-  if (!isMethod(exchange, "GET")) return;
+  if (!requireMethod(exchange, "GET")) return;
   const text = exchange.path.slice(ENTRY_PREFIX.length);
   if (!/^\d{1,15}$/.test(text)) return sendError(exchange, 400, `"${text.slice(0, 20)}" is not a valid entry index`);
   sendBody(exchange, "text/plain", await handlers.entryOutcome(Number(text)));
 }
 
 async function serveDowngrade(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
-  const isEnabled = await outcomeOf(handlers.downgradeEnabled());
-  if (isEnabled instanceof DomainError) sendError(exchange, 500, `failed linearized read: ${peerFaultText(isEnabled)}`);
+  const isEnabled = await catchDomainError(handlers.downgradeEnabled());
+  if (isEnabled instanceof DomainError)
+    sendError(exchange, 500, `failed linearized read: ${peerFaultMessage(isEnabled)}`);
   else sendBody(exchange, "text/plain", String(isEnabled));
 }
 
 async function serveHashKv(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
-  if (!isMethod(exchange, "GET")) return;
-  const theirs = headerOf(exchange.request.headers, "x-etcd-cluster-id") ?? "";
-  if (theirs !== "" && theirs !== hexId(handlers.clusterId)) return sendError(exchange, 412, "cluster ID mismatch");
+  if (!requireMethod(exchange, "GET")) return;
+  const peerClusterId = getHeader(exchange.request.headers, "x-etcd-cluster-id") ?? "";
+  if (peerClusterId !== "" && peerClusterId !== hexId(handlers.clusterId))
+    return sendError(exchange, 412, "cluster ID mismatch");
   const body = await readBody(exchange, MAX_CALL_BYTES).catch(() => undefined);
   if (!body) return sendError(exchange, 400, "error reading body");
-  const revision = parsed(() => parseHashKvRequest(body.toString("utf8")));
+  const revision = tryParse(() => parseHashKvRequest(body.toString("utf8")));
   if (revision === undefined) return sendError(exchange, 400, "error unmarshalling request");
-  const hash = await outcomeOf(handlers.hashKv(revision));
-  if (hash instanceof DomainError) return sendError(exchange, 400, peerFaultText(hash));
+  const hash = await catchDomainError(handlers.hashKv(revision));
+  if (hash instanceof DomainError) return sendError(exchange, 400, peerFaultMessage(hash));
   exchange.response.setHeader("X-Etcd-Cluster-Id", hexId(handlers.clusterId));
   sendBody(exchange, "application/json", hashKvJson(hash));
 }
@@ -102,18 +109,18 @@ async function serveLease(exchange: Exchange, { handlers }: PeerPortOptions): Pr
   }
   if (!body) return sendError(exchange, 413, "request body too large");
   const bytes = body;
-  const question = parsed(() =>
-    isRenewal ? { id: decodeRenewal(bytes), keys: false } : decodeTimeToLiveQuestion(bytes),
+  const leaseRequest = tryParse(() =>
+    isRenewal ? { id: decodeRenewRequest(bytes), keys: false } : decodeTimeToLiveRequest(bytes),
   );
-  if (!question) return sendError(exchange, 400, "error unmarshalling request");
-  const { id, keys } = question;
-  const answer = await outcomeOf(
+  if (!leaseRequest) return sendError(exchange, 400, "error unmarshalling request");
+  const { id, keys } = leaseRequest;
+  const result = await catchDomainError(
     isRenewal
-      ? handlers.renewLease(id, callerOf(exchange)).then((ttl) => encodeRenewed(id, ttl))
-      : handlers.leaseTimeToLive(id, keys).then(encodeTimeToLive),
+      ? handlers.renewLease(id, toPeerCaller(exchange)).then((ttl) => encodeRenewResponse(id, ttl))
+      : handlers.leaseTimeToLive(id, keys).then(encodeTimeToLiveResponse),
   );
-  if (answer instanceof DomainError) sendError(exchange, leaseStatus(answer, isRenewal), peerFaultText(answer));
-  else sendBody(exchange, "application/protobuf", answer);
+  if (result instanceof DomainError) sendError(exchange, leaseStatus(result, isRenewal), peerFaultMessage(result));
+  else sendBody(exchange, "application/protobuf", result);
 }
 
 function leaseStatus({ fault }: DomainError, isRenewal: boolean): number {
@@ -123,7 +130,7 @@ function leaseStatus({ fault }: DomainError, isRenewal: boolean): number {
 }
 
 /** The peer hangs up when it, or its own caller, does not wait any more. */
-function callerOf({ response }: Exchange): PeerCaller {
+function toPeerCaller({ response }: Exchange): PeerCaller {
   return {
     get isCancelled() {
       return response.destroyed;
@@ -132,17 +139,17 @@ function callerOf({ response }: Exchange): PeerCaller {
 }
 
 async function servePromote(exchange: Exchange, { handlers, logger }: PeerPortOptions): Promise<void> {
-  if (!isMethod(exchange, "POST")) return;
+  if (!requireMethod(exchange, "POST")) return;
   exchange.response.setHeader("X-Etcd-Cluster-Id", hexId(handlers.clusterId));
   const text = exchange.path.slice(PROMOTE_PREFIX.length);
   const id = /^\d{1,20}$/.test(text) ? BigInt(text) : undefined;
   if (id === undefined || id >= 2n ** 64n) return sendError(exchange, 404, `member ${text} not found in cluster`);
-  const members = await outcomeOf(handlers.promote(id, callerOf(exchange)));
+  const members = await catchDomainError(handlers.promote(id, toPeerCaller(exchange)));
   if (!(members instanceof DomainError)) return sendBody(exchange, "application/json", membersJson(members));
-  logger.warn("failed to promote a member", { "member-id": hexId(id), error: peerFaultText(members) });
+  logger.warn("failed to promote a member", { "member-id": hexId(id), error: peerFaultMessage(members) });
   const status = promoteStatus(members);
   if (status === 500) sendBody(exchange, "application/json", `{"message":"Internal Server Error"}`, 500);
-  else sendError(exchange, status, peerFaultText(members));
+  else sendError(exchange, status, peerFaultMessage(members));
 }
 
 function promoteStatus({ fault }: DomainError): number {
@@ -152,7 +159,7 @@ function promoteStatus({ fault }: DomainError): number {
 }
 
 /** What was promised, or the fault that came instead; anything else is a bug and goes on. */
-async function outcomeOf<T>(promise: Promise<T>): Promise<T | DomainError> {
+async function catchDomainError<T>(promise: Promise<T>): Promise<T | DomainError> {
   try {
     return await promise;
   } catch (error) {
@@ -162,7 +169,7 @@ async function outcomeOf<T>(promise: Promise<T>): Promise<T | DomainError> {
 }
 
 /** What a parser makes of the sender's bytes; undefined: they are malformed. */
-function parsed<T>(parse: () => T): T | undefined {
+function tryParse<T>(parse: () => T): T | undefined {
   try {
     return parse();
   } catch {

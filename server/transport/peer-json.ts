@@ -17,8 +17,8 @@ function memberJson({ id, peerUrls, isLearner, name, clientUrls }: RemoteMember)
   return `{${fields.join(",")}}`;
 }
 
-function list(texts: readonly string[]): string {
-  return `[${texts.map(goJsonString).join(",")}]`;
+function list(values: readonly string[]): string {
+  return `[${values.map(goJsonString).join(",")}]`;
 }
 
 /** The inverse of `membersJson`; throws a SyntaxError on anything else. */
@@ -26,7 +26,7 @@ export function parseMembers(text: string): readonly RemoteMember[] {
   const members = parseIdJson(text);
   if (!Array.isArray(members)) throw new SyntaxError("the response is not a member list");
   return members.map((value: unknown) => {
-    const member = record(value);
+    const member = requireObject(value);
     const { id, name, isLearner } = member;
     if (typeof id !== "bigint" || id <= 0n) throw new SyntaxError("a member has no ID");
     return {
@@ -46,7 +46,7 @@ export function versionJson({ etcdserver, etcdcluster, storage, kvorum }: PeerVe
 
 /** The inverse of `versionJson`; throws a SyntaxError on anything else. */
 export function parseVersion(text: string): PeerVersion {
-  const { etcdserver, etcdcluster, storage, kvorum } = record(JSON.parse(text));
+  const { etcdserver, etcdcluster, storage, kvorum } = requireObject(JSON.parse(text));
   if (typeof etcdserver !== "string") throw new SyntaxError("the response is not a version");
   return {
     etcdserver,
@@ -68,21 +68,21 @@ export function hashKvJson({ revision, hash, compactRevision, hashRevision }: Pe
 
 /** The inverse of `hashKvJson`; throws a SyntaxError on anything else. */
 export function parseHashKv(text: string): PeerHashKv {
-  const answer = record(JSON.parse(text));
+  const response = requireObject(JSON.parse(text));
   return {
-    revision: counter(record(answer["header"] ?? {})["revision"]),
-    hash: counter(answer["hash"]),
-    compactRevision: counter(answer["compact_revision"]),
-    hashRevision: counter(answer["hash_revision"]),
+    revision: parseCounter(requireObject(response["header"] ?? {})["revision"]),
+    hash: parseCounter(response["hash"]),
+    compactRevision: parseCounter(response["compact_revision"]),
+    hashRevision: parseCounter(response["hash_revision"]),
   };
 }
 
 /** The revision that a hash is asked for; 0: the current one. */
 export function parseHashKvRequest(text: string): number {
-  return counter(record(JSON.parse(text))["revision"]);
+  return parseCounter(requireObject(JSON.parse(text))["revision"]);
 }
 
-function record(value: unknown): Readonly<Record<string, unknown>> {
+function requireObject(value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) throw new SyntaxError("the JSON value is not an object");
   return value as Readonly<Record<string, unknown>>;
 }
@@ -91,7 +91,7 @@ function strings(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((item): item is string => typeof item === "string") : [];
 }
 
-function counter(value: unknown): number {
+function parseCounter(value: unknown): number {
   if (value === undefined) return 0;
   if (!Number.isSafeInteger(value)) throw new SyntaxError("a counter is not an integer");
   return value as number;

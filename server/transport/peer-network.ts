@@ -14,7 +14,7 @@ import { EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
 import { networkMetrics, type NetworkMetrics } from "./network-metrics.ts";
 import { PeerClient, type PeerTls } from "./peer-client.ts";
-import { PeerData, type PeerDataOptions } from "./peer-data.ts";
+import { PeerDataCheck, type PeerDataCheckOptions } from "./peer-data.ts";
 import { Peer } from "./peer.ts";
 import type { StreamKind } from "./stream-writer.ts";
 
@@ -25,7 +25,8 @@ const LINK_HEARTBEAT_MS = 5000 / 3;
 /** Senders that are not members, as far as this member knows: a laggard's newer peers. */
 export const MAX_REMOTES = 32;
 
-export interface PeerNetworkOptions extends NetworkIdentity, Pick<PeerDataOptions, "dataOrigin" | "log" | "logs"> {
+export interface PeerNetworkOptions
+  extends NetworkIdentity, Pick<PeerDataCheckOptions, "dataOrigin" | "logId" | "logs"> {
   readonly handlers: PeerHandlers;
   readonly peers: readonly PeerAddress[];
   readonly clock: Clock;
@@ -46,7 +47,7 @@ export interface PeerNetworkOptions extends NetworkIdentity, Pick<PeerDataOption
 export class PeerNetwork implements Network {
   readonly metrics: NetworkMetrics;
   readonly identity: NetworkIdentity;
-  readonly data: PeerData;
+  readonly dataCheck: PeerDataCheck;
   readonly #options: PeerNetworkOptions;
   readonly #client: PeerClient;
   readonly #peers = new Map<NodeId, Peer>();
@@ -59,15 +60,15 @@ export class PeerNetwork implements Network {
     const { handlers, clock, logger, tls, security, localAddress, selfId, clusterId, localPeerUrls } = options;
     this.#options = options;
     this.identity = { selfId, clusterId, localPeerUrls, etcdVersion: options.etcdVersion };
-    this.data = new PeerData({
+    this.dataCheck = new PeerDataCheck({
       ...options,
-      isLed: () => handlers.isLed(),
+      hasLeader: () => handlers.hasLeader(),
       incarnation: randomUUID(),
       comparison: handlers.comparison,
       isKnown: (id) => handlers.isKnown(id),
-      onSetBack: (id) => this.#peers.get(id)?.dropQueued(),
-      onJoinedAgain: (id) => {
-        handlers.onJoinedAgain(id);
+      onEntriesLost: (id) => this.#peers.get(id)?.dropQueued(),
+      onRejoined: (id) => {
+        handlers.onRejoined(id);
       },
     });
     const dialTimeoutMs = DIAL_MS + options.electionTimeoutMs;
@@ -99,27 +100,27 @@ export class PeerNetwork implements Network {
   sendSnapshot(message: Message, body: SnapshotBody): void {
     const peer = this.#peers.get(message.to);
     if (peer) peer.sendSnapshot(message, body);
-    else void this.#abandon(message, body);
+    else void this.#abandonSnapshot(message, body);
   }
 
-  isFlowing(id: NodeId): boolean {
-    return this.#peers.get(id)?.isFlowing ?? false;
+  canSendNow(id: NodeId): boolean {
+    return this.#peers.get(id)?.canSendNow ?? false;
   }
 
-  takeBackProposals(): void {
-    for (const peer of this.#peers.values()) peer.takeBackProposals();
+  withdrawProposals(): void {
+    for (const peer of this.#peers.values()) peer.withdrawProposals();
   }
 
-  afterStandstill(): void {
-    for (const peer of this.#peers.values()) peer.afterStandstill();
+  afterPause(): void {
+    for (const peer of this.#peers.values()) peer.afterPause();
   }
 
   addPeer(peer: PeerAddress): void {
     if (this.#isClosed || peer.id === this.identity.selfId) return;
-    const known = this.#peers.get(peer.id);
-    if (known) {
-      known.update(peer.peerUrls);
-      if (!known.isStarted) known.start();
+    const existing = this.#peers.get(peer.id);
+    if (existing) {
+      existing.update(peer.peerUrls);
+      if (!existing.isStarted) existing.start();
       return;
     }
     const added = this.#makePeer(peer);
@@ -147,12 +148,12 @@ export class PeerNetwork implements Network {
     return this.#peers.get(id)?.activeSinceMs;
   }
 
-  isHeard(id: NodeId): boolean {
-    return this.#peers.get(id)?.isHeard ?? false;
+  isSeenSincePause(id: NodeId): boolean {
+    return this.#peers.get(id)?.isSeenSincePause ?? false;
   }
 
   isEtcd(id: NodeId): boolean {
-    return this.data.isEtcd(id);
+    return this.dataCheck.isEtcd(id);
   }
 
   /** The streams that the peer has opened here: messages for it go there, others by POST. */
@@ -181,29 +182,29 @@ export class PeerNetwork implements Network {
     const peer = this.#peers.get(id);
     if (!peer?.isStarted || !this.#options.handlers.isKnown(id)) return false;
     peer.attach(kind, response);
-    if (kind === "message") this.#options.handlers.onCalled(id);
+    if (kind === "message") this.#options.handlers.onPeerConnected(id);
     return true;
   }
 
   /** Gives raft a message from the network, unless it must not have it; then it says why. */
   deliver(message: Message): string | undefined {
-    const refusal = this.refusal(message);
-    if (refusal === undefined) this.#options.handlers.onMessage(message);
+    const problem = this.validateMessage(message);
+    if (problem === undefined) this.#options.handlers.onMessage(message);
     else {
       this.metrics.receiveFailed(message.from);
-      this.#options.logger.debug("refused raft message", { from: hexId(message.from), reason: refusal });
+      this.#options.logger.debug("refused raft message", { from: hexId(message.from), reason: problem });
     }
-    return refusal;
+    return problem;
   }
 
   /** Why a message is not for raft; undefined: it is. A snapshot's message comes with its database only. */
-  refusal({ type, from, to, entries }: Message, hasDatabase = false): string | undefined {
+  validateMessage({ type, from, to, entries }: Message, hasSnapshotBody = false): string | undefined {
     if (isLocalMessage(type) || isLocalTarget(from)) return "local message";
     if (to !== this.identity.selfId) return "message to another member";
     if (this.#options.handlers.isRemoved(from)) return "message from removed member";
-    if ((type === MessageType.Snap) !== hasDatabase) return "snapshot message without snapshot data";
+    if ((type === MessageType.Snap) !== hasSnapshotBody) return "snapshot message without snapshot data";
     // Raft has to look into it before it has a place in the log, and ends with what it cannot read.
-    if (type === MessageType.Prop && !entries.every(isReadable)) return "malformed configuration change";
+    if (type === MessageType.Prop && !entries.every(isDecodable)) return "malformed configuration change";
     return undefined;
   }
 
@@ -223,7 +224,7 @@ export class PeerNetwork implements Network {
       clock,
       logger,
       identity: this.identity,
-      data: this.data,
+      dataCheck: this.dataCheck,
       client: this.#client,
       metrics: this.metrics,
       onMessage: (message) => {
@@ -235,11 +236,11 @@ export class PeerNetwork implements Network {
       onRemoved: () => {
         if (!this.#isClosed) handlers.onRemoved(address.id);
       },
-      onOtherData: (difference) => {
-        if (!this.#isClosed) handlers.onOtherData(address.id, difference);
+      onDataMismatch: (mismatch) => {
+        if (!this.#isClosed) handlers.onDataMismatch(address.id, mismatch);
       },
-      onHangUp: () => {
-        handlers.onHangUp(address.id);
+      onDisconnected: () => {
+        handlers.onPeerDisconnected(address.id);
       },
       onSnapshotSent: (isDelivered) => {
         handlers.onSnapshotSent(address.id, isDelivered);
@@ -251,13 +252,13 @@ export class PeerNetwork implements Network {
   #reportUnreachable(id: NodeId): void {
     if (this.#unreachable.has(id)) return;
     this.#unreachable.add(id);
-    this.#options.clock.nextTurn(() => {
+    this.#options.clock.nextIteration(() => {
       this.#unreachable.delete(id);
       if (!this.#isClosed) this.#options.handlers.onUnreachable(id);
     });
   }
 
-  async #abandon({ to }: Message, body: SnapshotBody): Promise<void> {
+  async #abandonSnapshot({ to }: Message, body: SnapshotBody): Promise<void> {
     try {
       await body.release();
     } catch (error) {
@@ -268,16 +269,16 @@ export class PeerNetwork implements Network {
 
   #tick(): void {
     this.#ticks++;
-    this.#options.handlers.look();
+    this.#options.handlers.checkForPause();
     for (const peer of this.#peers.values()) {
       peer.checkDeadlines();
-      if (this.#ticks % 2 === 0) peer.heartbeat(this.#options.handlers.comparison.appliedToRemember());
+      if (this.#ticks % 2 === 0) peer.heartbeat(this.#options.handlers.comparison.appliedIndexToReport());
     }
   }
 }
 
 /** Whether a proposed entry is what it says: a change of members that can be decoded, or anything else. */
-function isReadable({ type, data = new Uint8Array() }: Entry): boolean {
+function isDecodable({ type, data = new Uint8Array() }: Entry): boolean {
   try {
     if (type === EntryType.ConfChange) decodeConfChange(data);
     if (type === EntryType.ConfChangeV2) decodeConfChangeV2(data);

@@ -11,5 +11,5 @@ export interface PeerPortOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** A member has sent something that only members do over this connection. */
-  readonly onMember: (connection: Socket) => void;
+  readonly onMemberConnection: (connection: Socket) => void;
 }

@@ -4,7 +4,7 @@ import type { Logger } from "../ports/logger.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 
 /** Different reasons that are logged while a peer cannot be reached. */
-const MAX_COMPLAINTS = 16;
+const MAX_LOGGED_REASONS = 16;
 
 export interface PeerStatusOptions {
   readonly selfId: NodeId;
@@ -20,7 +20,7 @@ export class PeerStatus {
   #streams = 0;
   #activeSinceMs: number | undefined;
   /** What was complained about since the peer was last active. */
-  readonly #complaints = new Set<string>();
+  readonly #loggedReasons = new Set<string>();
 
   constructor(options: PeerStatusOptions) {
     this.#options = options;
@@ -45,7 +45,7 @@ export class PeerStatus {
     if (this.#activeSinceMs !== undefined) return;
     const { selfId, peerId, clock, logger, metrics } = this.#options;
     this.#activeSinceMs = clock.monotonicMs();
-    this.#complaints.clear();
+    this.#loggedReasons.clear();
     metrics.connected(selfId, peerId);
     logger.info("peer became active", { "peer-id": hexId(peerId) });
   }
@@ -60,9 +60,9 @@ export class PeerStatus {
       this.#activeSinceMs = undefined;
       metrics.disconnected(selfId, peerId);
       logger.warn("peer became inactive (message send to peer failed)", fields);
-    } else if (!this.#complaints.has(reason) && this.#complaints.size < MAX_COMPLAINTS) {
+    } else if (!this.#loggedReasons.has(reason) && this.#loggedReasons.size < MAX_LOGGED_REASONS) {
       logger.warn("failed to reach peer", fields);
     }
-    if (this.#complaints.size < MAX_COMPLAINTS) this.#complaints.add(reason);
+    if (this.#loggedReasons.size < MAX_LOGGED_REASONS) this.#loggedReasons.add(reason);
   }
 }

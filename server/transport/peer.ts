@@ -3,16 +3,16 @@ import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerAddress, SnapshotBody } from "../ports/network.ts";
-import type { DataDifference } from "../ports/peer-handlers.ts";
+import type { DataMismatch } from "../ports/peer-handlers.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
-import { DialGate } from "./dial-gate.ts";
+import { DialBackoff } from "./dial-gate.ts";
 import { isLinkHeartbeat, type EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
-import type { PeerData } from "./peer-data.ts";
+import type { PeerDataCheck } from "./peer-data.ts";
 import { PeerStatus } from "./peer-status.ts";
-import { isRemoval, Pipeline, refusalOf } from "./pipeline.ts";
+import { isRemovalReport, Pipeline, describeRejection } from "./pipeline.ts";
 import { Prober } from "./prober.ts";
 import { sendSnapshot } from "./snapshot-sender.ts";
 import { StreamReader } from "./stream-reader.ts";
@@ -21,7 +21,7 @@ import { UrlPicker } from "./url-picker.ts";
 
 export interface PeerOptions {
   readonly identity: NetworkIdentity;
-  readonly data: PeerData;
+  readonly dataCheck: PeerDataCheck;
   readonly address: PeerAddress;
   readonly client: PeerClient;
   readonly clock: Clock;
@@ -30,9 +30,9 @@ export interface PeerOptions {
   readonly onMessage: (message: Message) => void;
   readonly onUnreachable: () => void;
   readonly onRemoved: () => void;
-  readonly onOtherData: (difference: DataDifference) => void;
+  readonly onDataMismatch: (mismatch: DataMismatch) => void;
   /** The stream has ended on which the peer sends proposals. */
-  readonly onHangUp: () => void;
+  readonly onDisconnected: () => void;
   readonly onSnapshotSent: (isDelivered: boolean) => void;
 }
 
@@ -44,27 +44,27 @@ export class Peer {
   readonly #options: PeerOptions;
   readonly #urls: UrlPicker;
   readonly #status: PeerStatus;
-  readonly #gate: DialGate;
+  readonly #dialBackoff: DialBackoff;
   readonly #writers: Readonly<Record<StreamKind, StreamWriter>>;
   readonly #pipeline: Pipeline;
   readonly #closing = new AbortController();
   #readers: readonly StreamReader[] = [];
   #prober: Prober | undefined;
   #transfer: { readonly done: Promise<void>; readonly abort: AbortController } | undefined;
-  #hasLost = false;
-  #stoodUntilMs = Number.NEGATIVE_INFINITY;
+  #hasDroppedMessages = false;
+  #lastPauseEndMs = Number.NEGATIVE_INFINITY;
   /** When the last proposal was sent. */
-  #proposedMs: number | undefined;
+  #lastProposalMs: number | undefined;
 
   constructor(options: PeerOptions) {
-    const { identity, data, address, client, clock, logger, metrics } = options;
+    const { identity, dataCheck, address, client, clock, logger, metrics } = options;
     this.#options = options;
     this.id = address.id;
     this.#urls = new UrlPicker(address.peerUrls);
     this.#status = new PeerStatus({ selfId: identity.selfId, peerId: address.id, clock, logger, metrics });
-    this.#gate = new DialGate({
+    this.#dialBackoff = new DialBackoff({
       clock,
-      onOpened: () => {
+      onReachable: () => {
         this.#pipeline.resume();
       },
       onFailed: () => {
@@ -74,18 +74,18 @@ export class Peer {
     this.#writers = { msgapp: this.#makeWriter("msgapp"), message: this.#makeWriter("message") };
     this.#pipeline = new Pipeline({
       identity,
-      data,
+      dataCheck,
       client,
       peerId: address.id,
       urls: this.#urls,
       status: this.#status,
       // Nobody else finds out whether a peer is there that no stream is opened to.
-      mayPost: () => !this.isStarted || this.#gate.isOpen,
+      mayPost: () => !this.isStarted || this.#dialBackoff.isReachable,
       onSent: (bytes) => {
         metrics.sentBytes(this.id, bytes);
       },
       onLost: () => {
-        this.#lost();
+        this.#reportSendFailure();
       },
       onRemoved: options.onRemoved,
     });
@@ -101,8 +101,8 @@ export class Peer {
   }
 
   /** Whether one of its streams has brought anything since this process last stood still. */
-  get isHeard(): boolean {
-    return this.#readers.some((reader) => reader.hasHeardSince(this.#stoodUntilMs));
+  get isSeenSincePause(): boolean {
+    return this.#readers.some((reader) => reader.hasReceivedSince(this.#lastPauseEndMs));
   }
 
   get attachedStreams(): readonly StreamKind[] {
@@ -110,9 +110,9 @@ export class Peer {
   }
 
   /** Whether a message that is no append leaves at once. */
-  get isFlowing(): boolean {
+  get canSendNow(): boolean {
     const { message } = this.#writers;
-    return message.isAttached ? message.isFlowing : this.#pipeline.isIdle;
+    return message.isAttached ? message.canSendNow : this.#pipeline.isIdle;
   }
 
   get pendingBytes(): number {
@@ -121,46 +121,56 @@ export class Peer {
 
   /** Opens the streams by which this member hears the peer. */
   start(): void {
-    const { identity, data, client, clock, logger, metrics, onMessage, onRemoved, onOtherData, onHangUp } =
-      this.#options;
+    const {
+      identity,
+      dataCheck,
+      client,
+      clock,
+      logger,
+      metrics,
+      onMessage,
+      onRemoved,
+      onDataMismatch,
+      onDisconnected,
+    } = this.#options;
     const makeReader = (kind: StreamKind): StreamReader =>
       new StreamReader({
         kind,
         identity,
-        data,
+        dataCheck,
         client,
         clock,
         onRemoved,
-        onOtherData,
+        onDataMismatch,
         onEnded: () => {
-          if (kind === "message") onHangUp();
+          if (kind === "message") onDisconnected();
         },
         peerId: this.id,
         urls: this.#urls,
         status: this.#status,
-        gate: this.#gate,
+        dialBackoff: this.#dialBackoff,
         onMessages: (messages, bytes) => {
           metrics.receivedBytes(this.id, bytes);
           for (const message of messages) {
-            if (isLinkHeartbeat(message)) data.learnApplied(this.id, message.commit);
+            if (isLinkHeartbeat(message)) dataCheck.recordAppliedIndex(this.id, message.commit);
             else onMessage(message);
           }
         },
       });
     this.#readers = STREAM_KINDS.map(makeReader);
-    const isReachable = (): boolean => this.#gate.isOpen;
+    const isReachable = (): boolean => this.#dialBackoff.isReachable;
     this.#prober = new Prober({ client, clock, logger, metrics, peerId: this.id, urls: this.#urls, isReachable });
   }
 
   update(urls: readonly string[]): void {
     this.#urls.update(urls);
-    this.#gate.hurry();
+    this.#dialBackoff.retryNow();
   }
 
   /** Gives the peer's own request for a stream its messages. */
   attach(kind: StreamKind, response: ServerResponse): void {
     this.#writers[kind].attach(response);
-    this.#gate.hurry();
+    this.#dialBackoff.retryNow();
     this.#options.logger.info("established TCP streaming connection with remote peer", {
       "stream-writer-type": kind,
       "remote-peer-id": hexId(this.id),
@@ -172,24 +182,24 @@ export class Peer {
    * lost: later nobody may want it any more, and from here it could not be taken back.
    */
   queue(message: Message, shared: EncodedEntries): void {
-    const { msgapp, message: other } = this.#writers;
+    const { msgapp, message: messageWriter } = this.#writers;
     const isProposal = message.type === MessageType.Prop;
-    if (isProposal) this.#proposedMs = this.#options.clock.monotonicMs();
-    let isTaken: boolean;
-    if (isProposal && !this.isFlowing) isTaken = false;
-    else if (message.type === MessageType.App && msgapp.isAttached) isTaken = msgapp.push(message, shared);
-    else if (other.isAttached) isTaken = other.push(message, shared);
-    else isTaken = this.#pipeline.push(message);
-    if (!isTaken) this.#hasLost = true;
+    if (isProposal) this.#lastProposalMs = this.#options.clock.monotonicMs();
+    let isAccepted: boolean;
+    if (isProposal && !this.canSendNow) isAccepted = false;
+    else if (message.type === MessageType.App && msgapp.isAttached) isAccepted = msgapp.push(message, shared);
+    else if (messageWriter.isAttached) isAccepted = messageWriter.push(message, shared);
+    else isAccepted = this.#pipeline.push(message);
+    if (!isAccepted) this.#hasDroppedMessages = true;
   }
 
   /** Sends what was queued in this turn, in one write for each stream. */
   flush(): void {
     const bytes = this.#writers.msgapp.flush() + this.#writers.message.flush();
     if (bytes > 0) this.#options.metrics.sentBytes(this.id, bytes);
-    if (!this.#hasLost) return;
-    this.#hasLost = false;
-    this.#lost();
+    if (!this.#hasDroppedMessages) return;
+    this.#hasDroppedMessages = false;
+    this.#reportSendFailure();
   }
 
   /** What waits was written for a log that the peer has no more. */
@@ -198,31 +208,31 @@ export class Peer {
   }
 
   /** Hangs up if nothing was heard since the last proposal was sent: it may still be on its way. */
-  takeBackProposals(): void {
-    const sentMs = this.#proposedMs;
-    this.#proposedMs = undefined;
-    if (sentMs === undefined || this.#readers.some((reader) => reader.hasHeardSince(sentMs))) return;
+  withdrawProposals(): void {
+    const sentMs = this.#lastProposalMs;
+    this.#lastProposalMs = undefined;
+    if (sentMs === undefined || this.#readers.some((reader) => reader.hasReceivedSince(sentMs))) return;
     this.#writers.message.close();
   }
 
   /** Streams a snapshot; one that is still under way to the same peer is given up for it. */
   sendSnapshot(message: Message, body: SnapshotBody): void {
-    const before = this.#transfer;
-    before?.abort.abort();
+    const previous = this.#transfer;
+    previous?.abort.abort();
     const abort = new AbortController();
     const signal = AbortSignal.any([abort.signal, this.#closing.signal]);
     const done = (async () => {
-      await before?.done;
+      await previous?.done;
       await this.#transferSnapshot(message, body, signal);
     })();
     this.#transfer = { done, abort };
   }
 
   /** The silence of a time in which this process did not run says nothing of the peer. */
-  afterStandstill(): void {
-    for (const reader of this.#readers) reader.afterStandstill();
-    this.#stoodUntilMs = this.#options.clock.monotonicMs();
-    for (const writer of Object.values(this.#writers)) writer.afterStandstill();
+  afterPause(): void {
+    for (const reader of this.#readers) reader.afterPause();
+    this.#lastPauseEndMs = this.#options.clock.monotonicMs();
+    for (const writer of Object.values(this.#writers)) writer.afterPause();
   }
 
   /** Whether the streams live; to be called several times within their deadline. */
@@ -239,7 +249,7 @@ export class Peer {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#prober?.close();
-    this.#gate.close();
+    this.#dialBackoff.close();
     for (const reader of this.#readers) reader.close();
     for (const writer of Object.values(this.#writers)) writer.close();
     this.#pipeline.close();
@@ -257,12 +267,12 @@ export class Peer {
           "stream-writer-type": kind,
           "remote-peer-id": hexId(this.id),
         });
-        if (hadQueue) this.#lost();
+        if (hadQueue) this.#reportSendFailure();
       },
     });
   }
 
-  #lost(): void {
+  #reportSendFailure(): void {
     if (this.#closing.signal.aborted) return;
     this.#options.metrics.sendFailed(this.id);
     this.#options.onUnreachable();
@@ -297,19 +307,30 @@ export class Peer {
   }
 
   async #post(message: Message, body: SnapshotBody, signal: AbortSignal): Promise<void> {
-    const { identity, data, client, clock, metrics, onRemoved } = this.#options;
+    const { identity, dataCheck, client, clock, metrics, onRemoved } = this.#options;
     const url = this.#urls.pick();
     const onSent = (bytes: number): void => {
       metrics.sentBytes(this.id, bytes);
     };
-    const isHeard = (): boolean => this.activeSinceMs !== undefined;
+    const isPeerActive = (): boolean => this.activeSinceMs !== undefined;
     try {
-      const answer = await sendSnapshot({ url, message, body, identity, data, client, clock, signal, isHeard, onSent });
-      if (isRemoval(answer, message, identity)) onRemoved();
-      if (answer.status !== 204) throw new Error(refusalOf(answer));
+      const response = await sendSnapshot({
+        url,
+        message,
+        body,
+        identity,
+        dataCheck,
+        client,
+        clock,
+        signal,
+        isPeerActive,
+        onSent,
+      });
+      if (isRemovalReport(response, message, identity)) onRemoved();
+      if (response.status !== 204) throw new Error(describeRejection(response));
       this.#status.up();
     } catch (error) {
-      this.#urls.unreachable(url);
+      this.#urls.markUnreachable(url);
       this.#status.down((error as Error).message);
       throw error;
     }

@@ -2,9 +2,9 @@ import { Fifo } from "../base/fifo.ts";
 import { hexId, type NodeId } from "../base/ids.ts";
 import { encodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
-import { headerOf, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
-import type { PeerAnswer, PeerClient } from "./peer-client.ts";
-import type { PeerData } from "./peer-data.ts";
+import { getHeader, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
+import type { PeerResponse, PeerClient } from "./peer-client.ts";
+import type { PeerDataCheck } from "./peer-data.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
@@ -18,7 +18,7 @@ const POST_TIMEOUT_MS = 5000;
 
 export interface PipelineOptions {
   readonly identity: NetworkIdentity;
-  readonly data: PeerData;
+  readonly dataCheck: PeerDataCheck;
   readonly peerId: NodeId;
   readonly urls: UrlPicker;
   readonly client: PeerClient;
@@ -75,9 +75,9 @@ export class Pipeline {
 
   /** What waits is lost: the peer is not there. */
   drop(): void {
-    const hasLost = this.#waiting.length > 0;
+    const hadQueuedMessages = this.#waiting.length > 0;
     this.close();
-    if (hasLost) this.#options.onLost();
+    if (hadQueuedMessages) this.#options.onLost();
   }
 
   close(): void {
@@ -86,24 +86,24 @@ export class Pipeline {
   }
 
   async #post(message: Message): Promise<void> {
-    const { identity, data, peerId, urls, client, status, onSent, onLost, onRemoved } = this.#options;
+    const { identity, dataCheck, peerId, urls, client, status, onSent, onLost, onRemoved } = this.#options;
     const url = urls.pick();
     const body = encodeMessage(message);
     try {
-      const answer = await client.call({
+      const response = await client.call({
         method: "POST",
         url,
         path: "/raft",
         body,
         timeoutMs: POST_TIMEOUT_MS,
-        headers: { "Content-Type": "application/protobuf", ...raftHeaders(identity), ...data.headersFor(peerId) },
+        headers: { "Content-Type": "application/protobuf", ...raftHeaders(identity), ...dataCheck.headersFor(peerId) },
       });
-      if (isRemoval(answer, message, identity)) onRemoved();
-      if (answer.status !== 204) throw new Error(refusalOf(answer));
+      if (isRemovalReport(response, message, identity)) onRemoved();
+      if (response.status !== 204) throw new Error(describeRejection(response));
       status.up();
       onSent(body.length);
     } catch (error) {
-      urls.unreachable(url);
+      urls.markUnreachable(url);
       status.down((error as Error).message);
       onLost();
     }
@@ -114,13 +114,17 @@ export class Pipeline {
  * Whether a peer says that this member was removed from the cluster. etcd says the same of whoever wrote the message, which
  * may be another member: a proposal that is passed on keeps its sender.
  */
-export function isRemoval(answer: PeerAnswer, message: Message, { selfId, clusterId }: NetworkIdentity): boolean {
-  const isOfThisCluster = headerOf(answer.headers, "x-etcd-cluster-id") === hexId(clusterId);
-  return answer.status === 403 && isOfThisCluster && message.from === selfId;
+export function isRemovalReport(
+  response: PeerResponse,
+  message: Message,
+  { selfId, clusterId }: NetworkIdentity,
+): boolean {
+  const isSameCluster = getHeader(response.headers, "x-etcd-cluster-id") === hexId(clusterId);
+  return response.status === 403 && isSameCluster && message.from === selfId;
 }
 
 /** What a peer said instead of taking a message. */
-export function refusalOf({ status, body }: PeerAnswer): string {
+export function describeRejection({ status, body }: PeerResponse): string {
   return `HTTP status ${String(status)}: ${body.toString("utf8", 0, 200).trim()}`;
 }
 

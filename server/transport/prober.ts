@@ -25,12 +25,12 @@ export interface ProberOptions {
 export class Prober {
   readonly #options: ProberOptions;
   readonly #timer: Timer;
-  #isAsking = false;
+  #isProbing = false;
 
   constructor(options: ProberOptions) {
     this.#options = options;
     this.#timer = options.clock.every(PROBE_MS, () => {
-      if (!this.#isAsking && options.isReachable()) void this.#probe();
+      if (!this.#isProbing && options.isReachable()) void this.#probe();
     });
   }
 
@@ -40,16 +40,16 @@ export class Prober {
 
   async #probe(): Promise<void> {
     const { peerId, urls, client, clock, logger, metrics } = this.#options;
-    this.#isAsking = true;
+    this.#isProbing = true;
     const startMs = clock.monotonicMs();
     try {
       const request = { method: "GET", url: urls.pick(), path: "/raft/probing", headers: {} } as const;
       const { status, body } = await client.call({ ...request, timeoutMs: PROBE_MS, isIdempotent: true });
-      const theirMs = status === 200 ? probedTimeMs(body.toString("utf8")) : undefined;
-      if (theirMs === undefined) return;
+      const peerTimeMs = status === 200 ? probedTimeMs(body.toString("utf8")) : undefined;
+      if (peerTimeMs === undefined) return;
       const roundTripMs = clock.monotonicMs() - startMs;
       metrics.roundTrip(peerId, roundTripMs / 1000);
-      const differenceMs = Math.abs(clock.unixMs() - roundTripMs / 2 - theirMs);
+      const differenceMs = Math.abs(clock.unixMs() - roundTripMs / 2 - peerTimeMs);
       if (differenceMs > MAX_CLOCK_DIFFERENCE_MS) {
         logger.warn("prober found high clock drift", {
           "remote-peer-id": hexId(peerId),
@@ -60,7 +60,7 @@ export class Prober {
     } catch {
       // The streams notice and report a peer that cannot be reached.
     } finally {
-      this.#isAsking = false;
+      this.#isProbing = false;
     }
   }
 }

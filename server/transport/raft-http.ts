@@ -1,12 +1,12 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type NodeId } from "../base/ids.ts";
-import type { DataDifference } from "../ports/peer-handlers.ts";
+import type { DataMismatch } from "../ports/peer-handlers.ts";
 import { decodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
-import { isMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
-import { headerOf, incompatibility, parseHexId, senderUrls } from "./network-identity.ts";
-import { TWIN_STATUS } from "./peer-processes.ts";
+import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
+import { getHeader, validatePeerHeaders, parseHexId, senderUrls } from "./network-identity.ts";
+import { DUPLICATE_PROCESS_STATUS } from "./peer-processes.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
@@ -35,31 +35,31 @@ export class RaftHttp {
   }
 
   async #post(exchange: Exchange): Promise<void> {
-    if (!isMethod(exchange, "POST") || !this.#isCompatible(exchange)) return;
+    if (!requireMethod(exchange, "POST") || !this.#isCompatible(exchange)) return;
     this.#rememberSender(exchange);
     const body = await readBody(exchange, MAX_POST_BYTES).catch(() => undefined);
     if (!body) return sendError(exchange, 400, "error reading raft message");
     const message = decode(body);
     if (!message) return sendError(exchange, 400, "error unmarshalling raft message");
-    const { network, handlers, onMember } = this.#options;
+    const { network, handlers, onMemberConnection } = this.#options;
     network.metrics.receivedBytes(message.from, body.length);
     if (network.deliver(message) !== undefined) {
       exchange.response.setHeader("Connection", "close");
       return sendError(exchange, 500, "error processing raft message");
     }
-    if (handlers.isKnown(message.from)) onMember(exchange.request.socket);
+    if (handlers.isKnown(message.from)) onMemberConnection(exchange.request.socket);
     exchange.response.writeHead(204).end();
   }
 
   async #snapshot(exchange: Exchange): Promise<void> {
-    if (!isMethod(exchange, "POST") || !this.#isCompatible(exchange)) return;
+    if (!requireMethod(exchange, "POST") || !this.#isCompatible(exchange)) return;
     this.#rememberSender(exchange);
     await this.#snapshots.receive(exchange);
   }
 
   #stream(exchange: Exchange): void {
-    if (!isMethod(exchange, "GET")) return;
-    const { handlers, network, onMember } = this.#options;
+    if (!requireMethod(exchange, "GET")) return;
+    const { handlers, network, onMemberConnection } = this.#options;
     const { request, response, path } = exchange;
     // Without it the peer takes us for etcd 2.0 and hangs up.
     response.setHeader("X-Server-Version", network.identity.etcdVersion);
@@ -68,18 +68,18 @@ export class RaftHttp {
     if (kind !== "msgapp" && kind !== "message") return sendError(exchange, 404, "invalid path");
     const from = parseHexId(fromText);
     if (from === undefined) return sendError(exchange, 404, "invalid from");
-    if (handlers.isRemoved(from)) return this.#refuse(exchange, from, 410, "removed member");
+    if (handlers.isRemoved(from)) return this.#rejectStream(exchange, from, 410, "removed member");
     if (!handlers.isKnown(from)) {
       this.#rememberSender(exchange, from);
-      return this.#refuse(exchange, from, 404, "error sender not found");
+      return this.#rejectStream(exchange, from, 404, "error sender not found");
     }
-    if (headerOf(request.headers, "x-raft-to") !== hexId(handlers.selfId))
-      return this.#refuse(exchange, from, 412, "to field mismatch");
-    if (network.attach(from, kind, response)) onMember(request.socket);
-    else this.#refuse(exchange, from, 404, "error sender not found");
+    if (getHeader(request.headers, "x-raft-to") !== hexId(handlers.selfId))
+      return this.#rejectStream(exchange, from, 412, "to field mismatch");
+    if (network.attach(from, kind, response)) onMemberConnection(request.socket);
+    else this.#rejectStream(exchange, from, 404, "error sender not found");
   }
 
-  #refuse(exchange: Exchange, from: NodeId, status: number, reason: string): void {
+  #rejectStream(exchange: Exchange, from: NodeId, status: number, reason: string): void {
     this.#options.logger.debug("rejected stream from remote peer", { "remote-peer-id-from": hexId(from), reason });
     sendError(exchange, status, reason);
   }
@@ -92,47 +92,52 @@ export class RaftHttp {
 
   #isCompatible(exchange: Exchange): boolean {
     const { handlers, logger } = this.#options;
-    const { identity, data } = this.#options.network;
+    const { identity, dataCheck } = this.#options.network;
     const { headers } = exchange.request;
-    const from = parseHexId(headerOf(headers, "x-server-from") ?? "");
+    const from = parseHexId(getHeader(headers, "x-server-from") ?? "");
     exchange.response.setHeader("X-Etcd-Cluster-Id", hexId(identity.clusterId));
-    const reason = incompatibility(headers, identity);
+    const reason = validatePeerHeaders(headers, identity);
     if (reason !== undefined) {
       logger.warn("rejected request of remote peer", {
-        "remote-peer-server-name": headerOf(headers, "x-server-from"),
-        "remote-peer-cluster-id": headerOf(headers, "x-etcd-cluster-id"),
+        "remote-peer-server-name": getHeader(headers, "x-server-from"),
+        "remote-peer-cluster-id": getHeader(headers, "x-etcd-cluster-id"),
         reason,
       });
       sendError(exchange, 412, reason);
       return false;
     }
-    const difference = this.#differenceTo(from, headers);
-    for (const [name, value] of Object.entries(data.headersFor(from))) exchange.response.setHeader(name, value);
-    if (difference === "their-twin")
-      sendError(exchange, TWIN_STATUS, "another process responds at the sender's peer URLs");
-    else if (difference) sendError(exchange, 412, "the members' data has diverged");
-    if (from === undefined) return !difference;
-    if (difference) handlers.onOtherData(from, difference);
+    const mismatch = this.#findMismatch(from, headers);
+    for (const [name, value] of Object.entries(dataCheck.headersFor(from))) exchange.response.setHeader(name, value);
+    if (mismatch === "duplicate-peer")
+      sendError(exchange, DUPLICATE_PROCESS_STATUS, "another process responds at the sender's peer URLs");
+    else if (mismatch) sendError(exchange, 412, "the members' data has diverged");
+    if (from === undefined) return !mismatch;
+    if (mismatch) handlers.onDataMismatch(from, mismatch);
     // Two that both have other disks than before would wait for each other.
-    if ((!difference || difference === "unlearned") && handlers.isKnown(from)) data.learn(from, headers);
-    return !difference;
+    if ((!mismatch || mismatch === "rejoin-pending") && handlers.isKnown(from)) dataCheck.recordPeer(from, headers);
+    return !mismatch;
   }
 
-  #differenceTo(from: NodeId | undefined, headers: IncomingHttpHeaders): DataDifference | undefined {
+  #findMismatch(from: NodeId | undefined, headers: IncomingHttpHeaders): DataMismatch | undefined {
     const {
       handlers,
-      network: { data },
+      network: { dataCheck },
     } = this.#options;
-    if (from === undefined) return data.differenceIn(headers);
-    const difference = data.processes.isTwin(from, headers) ? "their-twin" : data.meet(from, headers);
+    if (from === undefined) return dataCheck.findMismatch(headers);
+    const mismatch = dataCheck.processes.isDuplicate(from, headers)
+      ? "duplicate-peer"
+      : dataCheck.checkPeer(from, headers);
     // A removed member is not heard either way, and has to be told that it was removed.
-    return handlers.isRemoved(from) && (difference === "history" || difference === "their-disk")
+    return handlers.isRemoved(from) && (mismatch === "diverged" || mismatch === "peer-lost-disk")
       ? undefined
-      : difference;
+      : mismatch;
   }
 
   /** A member that this one does not know yet says where it can be answered. */
-  #rememberSender({ request: { headers } }: Exchange, id = parseHexId(headerOf(headers, "x-server-from") ?? "")): void {
+  #rememberSender(
+    { request: { headers } }: Exchange,
+    id = parseHexId(getHeader(headers, "x-server-from") ?? ""),
+  ): void {
     const { network, handlers } = this.#options;
     if (id !== undefined && id !== 0n && !handlers.isKnown(id)) network.addRemote(id, senderUrls(headers));
   }

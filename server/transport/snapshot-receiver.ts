@@ -13,7 +13,7 @@ const MAX_ENVELOPE_BYTES = 64 * 1024 * 1024;
 const SILENCE_DEADLINE_MS = 5000;
 
 /** One transfer whose message has come; its database is taken in, or waits. */
-interface Reception {
+interface IncomingTransfer {
   readonly exchange: Exchange;
   readonly message: Message;
   readonly body: SnapshotStream;
@@ -25,8 +25,8 @@ interface Reception {
  */
 export class SnapshotReceiver {
   readonly #options: PeerPortOptions;
-  #current: Reception | undefined;
-  #next: Reception | undefined;
+  #current: IncomingTransfer | undefined;
+  #next: IncomingTransfer | undefined;
   /** Of the present one, which never rejects. */
   #done: Promise<void> = Promise.resolve();
 
@@ -35,49 +35,49 @@ export class SnapshotReceiver {
   }
 
   async receive(exchange: Exchange): Promise<void> {
-    const { clock, handlers, onMember } = this.#options;
+    const { clock, handlers, onMemberConnection } = this.#options;
     const body = new SnapshotStream(exchange, clock);
     const message = await this.#readEnvelope(exchange, body);
     if (!message) return;
-    if (handlers.isKnown(message.from)) onMember(exchange.request.socket);
-    const reception = { exchange, message, body };
+    if (handlers.isKnown(message.from)) onMemberConnection(exchange.request.socket);
+    const transfer = { exchange, message, body };
     if (this.#next && this.#next.message.term > message.term) {
       exchange.request.destroy();
       return;
     }
     this.#next?.exchange.request.destroy();
-    this.#next = reception;
+    this.#next = transfer;
     if (this.#current && !handlers.isSnapshotStillUseful(this.#current.message, message)) {
       this.#current.exchange.request.destroy();
     }
-    while (this.#current && this.#next === reception) await this.#done;
-    if (this.#next !== reception) return;
+    while (this.#current && this.#next === transfer) await this.#done;
+    if (this.#next !== transfer) return;
     this.#next = undefined;
     if (exchange.request.destroyed) return;
-    this.#current = reception;
-    const taken = this.#take(reception);
-    this.#done = taken
+    this.#current = transfer;
+    const importing = this.#importSnapshot(transfer);
+    this.#done = importing
       .catch(() => undefined)
       .then(() => {
         this.#current = undefined;
       });
-    await taken;
+    await importing;
   }
 
-  async #take({ exchange, message, body }: Reception): Promise<void> {
+  async #importSnapshot({ exchange, message, body }: IncomingTransfer): Promise<void> {
     const { network, logger, clock, handlers } = this.#options;
     const startMs = clock.monotonicMs();
     const { from, snapshot } = message;
     const fields = { "remote-snapshot-sender-id": hexId(from), "incoming-snapshot-index": snapshot?.metadata.index };
     logger.info("receiving database snapshot", fields);
     let failure: string | undefined;
-    const taken = network.metrics.receivingSnapshot(from);
+    const endInFlight = network.metrics.receivingSnapshot(from);
     try {
       await handlers.onSnapshot(message, body.rest(), snapshotProgress(exchange, clock));
     } catch (error) {
       failure = messageOf(error);
     }
-    taken();
+    endInFlight();
     network.metrics.receivedBytes(from, body.readBytes);
     network.metrics.snapshotReceived(from, failure === undefined, (clock.monotonicMs() - startMs) / 1000);
     if (failure === undefined) {
@@ -103,15 +103,15 @@ export class SnapshotReceiver {
       sendError(exchange, 400, "wrong raft message type");
       return undefined;
     }
-    const refusal = network.refusal(message, true);
-    if (refusal === undefined) return message;
-    logRefusal(logger, message.from, refusal);
-    sendError(exchange, 500, `failed to process raft message (${refusal})`);
+    const problem = network.validateMessage(message, true);
+    if (problem === undefined) return message;
+    logRejection(logger, message.from, problem);
+    sendError(exchange, 500, `failed to process raft message (${problem})`);
     return undefined;
   }
 }
 
-function logRefusal(logger: PeerPortOptions["logger"], from: NodeId, reason: string): void {
+function logRejection(logger: PeerPortOptions["logger"], from: NodeId, reason: string): void {
   logger.warn("refused database snapshot", { "remote-snapshot-sender-id": hexId(from), reason });
 }
 
@@ -120,7 +120,7 @@ class SnapshotStream {
   readonly #exchange: Exchange;
   readonly #clock: Clock;
   readonly #chunks: AsyncIterator<Buffer>;
-  #ahead: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
   readBytes = 0;
 
   constructor(exchange: Exchange, clock: Clock) {
@@ -130,14 +130,14 @@ class SnapshotStream {
   }
 
   async envelope(): Promise<Uint8Array> {
-    const length = (await this.#exactly(8)).readBigUInt64BE();
+    const length = (await this.#readExactly(8)).readBigUInt64BE();
     if (length > MAX_ENVELOPE_BYTES) throw new Error(`the message exceeds ${String(MAX_ENVELOPE_BYTES)} bytes`);
-    return this.#exactly(Number(length));
+    return this.#readExactly(Number(length));
   }
 
   /** All that follows; throws if it is cut short. */
   async *rest(): AsyncGenerator<Uint8Array> {
-    if (this.#ahead.length > 0) yield this.#ahead;
+    if (this.#buffered.length > 0) yield this.#buffered;
     for (;;) {
       const chunk = await this.#next();
       if (!chunk) return;
@@ -145,17 +145,17 @@ class SnapshotStream {
     }
   }
 
-  async #exactly(length: number): Promise<Buffer> {
-    const chunks = [this.#ahead];
-    let have = this.#ahead.length;
-    while (have < length) {
+  async #readExactly(length: number): Promise<Buffer> {
+    const chunks = [this.#buffered];
+    let bufferedBytes = this.#buffered.length;
+    while (bufferedBytes < length) {
       const chunk = await this.#next();
       if (!chunk) throw new Error("unexpected EOF");
       chunks.push(chunk);
-      have += chunk.length;
+      bufferedBytes += chunk.length;
     }
     const all = Buffer.concat(chunks);
-    this.#ahead = all.subarray(length);
+    this.#buffered = all.subarray(length);
     return all.subarray(0, length);
   }
 

@@ -4,13 +4,13 @@ import type { SnapshotBody } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { encodeMessageFrame } from "./message-codec.ts";
 import { raftHeaders, type NetworkIdentity } from "./network-identity.ts";
-import { answerTo, type PeerAnswer, type PeerClient } from "./peer-client.ts";
-import type { PeerData } from "./peer-data.ts";
+import { awaitResponse, type PeerResponse, type PeerClient } from "./peer-client.ts";
+import type { PeerDataCheck } from "./peer-data.ts";
 import { PROGRESS_HEADER } from "./snapshot-progress.ts";
 
 /** A peer that takes none of the database for so long is given up, unless it is heard: it may be busy with another one. */
 const STALL_MS = 30_000;
-const MAX_HEARD_STALLS = 20;
+const MAX_STALLS_WHILE_ACTIVE = 20;
 /** How long a peer that has the whole database may take without responding or reporting progress. */
 const INSTALL_TIMEOUT_MS = 10 * 60 * 1000;
 
@@ -19,11 +19,11 @@ export interface SnapshotTransfer {
   readonly message: Message;
   readonly body: SnapshotBody;
   readonly identity: NetworkIdentity;
-  readonly data: PeerData;
+  readonly dataCheck: PeerDataCheck;
   readonly client: PeerClient;
   readonly clock: Clock;
   /** Whether the peer is there, as far as its other channels tell. */
-  readonly isHeard: () => boolean;
+  readonly isPeerActive: () => boolean;
   /** Ends the transfer early. */
   readonly signal: AbortSignal;
   readonly onSent: (bytes: number) => void;
@@ -34,8 +34,8 @@ export interface SnapshotTransfer {
  * takes it. Resolves with the peer's answer; a transfer that fails or stalls rejects, and its request is cut short,
  * so that the peer never takes a part for the whole.
  */
-export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnswer> {
-  const { url, identity, data, message, client, signal } = transfer;
+export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerResponse> {
+  const { url, identity, dataCheck, message, client, signal } = transfer;
   signal.throwIfAborted();
   const request = client.open({
     method: "POST",
@@ -45,24 +45,24 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnsw
       "Content-Type": "application/octet-stream",
       [PROGRESS_HEADER]: "1",
       ...raftHeaders(identity),
-      ...data.headersFor(message.to),
+      ...dataCheck.headersFor(message.to),
     },
   });
   const onAbort = (): void => {
     request.destroy(new Error("stopped"));
   };
   signal.addEventListener("abort", onAbort);
-  const answer = answerTo(request);
+  const response = awaitResponse(request);
   // Whoever awaits it may come later than its failure.
-  answer.catch(() => undefined);
+  response.catch(() => undefined);
   let isWritten = false;
   const written = writeBody(request, transfer).then(() => {
     isWritten = true;
   });
   try {
-    await Promise.race([written, answer]);
-    if (!isWritten) return await early(answer);
-    return await awaitImport(request, answer, transfer.clock);
+    await Promise.race([written, response]);
+    if (!isWritten) return await handleEarlyResponse(response);
+    return await awaitImport(request, response, transfer.clock);
   } finally {
     signal.removeEventListener("abort", onAbort);
     request.destroy();
@@ -72,7 +72,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnsw
 }
 
 /** Waits for the peer's response. Each progress report restarts the timeout. */
-function awaitImport(request: ClientRequest, answer: Promise<PeerAnswer>, clock: Clock): Promise<PeerAnswer> {
+function awaitImport(request: ClientRequest, response: Promise<PeerResponse>, clock: Clock): Promise<PeerResponse> {
   const start = (): Timer =>
     clock.after(INSTALL_TIMEOUT_MS, () => {
       request.destroy(new Error(`no response within ${String(INSTALL_TIMEOUT_MS)} ms`));
@@ -82,30 +82,30 @@ function awaitImport(request: ClientRequest, answer: Promise<PeerAnswer>, clock:
     timer.cancel();
     timer = start();
   });
-  return answer.finally(() => {
+  return response.finally(() => {
     timer.cancel();
   });
 }
 
 /** An answer before the database was there can only be a refusal. */
-async function early(answer: Promise<PeerAnswer>): Promise<PeerAnswer> {
-  const { status, ...rest } = await answer;
+async function handleEarlyResponse(response: Promise<PeerResponse>): Promise<PeerResponse> {
+  const { status, ...rest } = await response;
   if (status === 204) throw new Error("the peer responded before it had received the whole snapshot");
   return { status, ...rest };
 }
 
 async function writeBody(request: ClientRequest, transfer: SnapshotTransfer): Promise<void> {
   const { message, body, onSent } = transfer;
-  const write = async (piece: Uint8Array): Promise<void> => {
+  const write = async (chunk: Uint8Array): Promise<void> => {
     if (request.destroyed) throw new Error("the connection was closed");
-    onSent(piece.length);
-    await writePiece(request, piece, transfer);
+    onSent(chunk.length);
+    await writeSnapshotChunk(request, chunk, transfer);
   };
   await write(encodeMessageFrame(message));
   let sentBytes = 0;
-  for await (const piece of body.read()) {
-    sentBytes += piece.length;
-    await write(piece);
+  for await (const chunk of body.read()) {
+    sentBytes += chunk.length;
+    await write(chunk);
   }
   if (sentBytes !== body.sizeBytes)
     throw new Error(`the snapshot has ${String(sentBytes)} bytes instead of ${String(body.sizeBytes)}`);
@@ -113,26 +113,26 @@ async function writeBody(request: ClientRequest, transfer: SnapshotTransfer): Pr
 }
 
 /** Writes a piece; resolves when the kernel has it, so that its array may be used again. */
-async function writePiece(
+async function writeSnapshotChunk(
   request: ClientRequest,
-  piece: Uint8Array,
-  { clock, isHeard }: SnapshotTransfer,
+  chunk: Uint8Array,
+  { clock, isPeerActive }: SnapshotTransfer,
 ): Promise<void> {
   let stalls = 0;
   const timer = clock.every(STALL_MS, () => {
-    if (++stalls <= MAX_HEARD_STALLS && isHeard()) return;
+    if (++stalls <= MAX_STALLS_WHILE_ACTIVE && isPeerActive()) return;
     request.destroy(new Error(`the peer accepted no data for ${String(stalls * STALL_MS)} ms`));
   });
   const onClose = Promise.withResolvers<void>();
   request.once("close", onClose.resolve);
-  const taken = new Promise<void>((resolve) => {
+  const flushed = new Promise<void>((resolve) => {
     // A failure is told by the request itself; here it only means that nobody reads the array any more.
-    request.write(piece, () => {
+    request.write(chunk, () => {
       resolve();
     });
   });
   try {
-    await Promise.race([taken, onClose.promise]);
+    await Promise.race([flushed, onClose.promise]);
   } finally {
     timer.cancel();
     request.off("close", onClose.resolve);

@@ -4,7 +4,7 @@ import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { writeChunk, type Chunk } from "./body-chunk.ts";
-import { cutConnection } from "./cut-connection.ts";
+import { abortConnection } from "./cut-connection.ts";
 import {
   encodeMessageFrame,
   encodeLinkHeartbeat,
@@ -29,7 +29,7 @@ interface Connection {
   readonly response: ServerResponse;
   readonly appends: MsgAppEncoder;
   /** The system has taken something. */
-  readonly onTaken: () => void;
+  readonly onWritten: () => void;
 }
 
 /**
@@ -64,7 +64,7 @@ export class StreamWriter {
   }
 
   /** Whether the system takes at once what is written; what is queued in this turn goes with it. */
-  get isFlowing(): boolean {
+  get canSendNow(): boolean {
     return this.#connection?.response.writableLength === 0;
   }
 
@@ -76,12 +76,12 @@ export class StreamWriter {
   /** Takes the response to a peer's request in the place of the one before. Its framing begins anew. */
   attach(response: ServerResponse): void {
     this.#drop();
-    const onTaken = (): void => {
+    const onWritten = (): void => {
       if (this.#connection?.response !== response) return;
       this.#busySinceMs = response.writableLength > 0 ? this.#clock.monotonicMs() : undefined;
       if (this.#isBackedUp) this.flush();
     };
-    this.#connection = { response, appends: new MsgAppEncoder(), onTaken };
+    this.#connection = { response, appends: new MsgAppEncoder(), onWritten };
     response.on("error", () => undefined);
     response.on("close", () => {
       if (this.#connection?.response === response) this.#drop();
@@ -104,15 +104,15 @@ export class StreamWriter {
   /** Writes what is queued, at once as far as the socket takes it; returns how many bytes went out. */
   flush(): number {
     if (!this.#connection) return 0;
-    const { response, onTaken } = this.#connection;
+    const { response, onWritten } = this.#connection;
     let written = 0;
     while (this.#queue.length > 0 && response.writableLength < SOCKET_WINDOW_BYTES) {
       const batch = this.#takeBatch();
       written += batch.bytes;
-      writeChunk(response, batch, onTaken);
+      writeChunk(response, batch, onWritten);
     }
     this.#isBackedUp = this.#queue.length > 0;
-    this.#noteBusy(response);
+    this.#trackBusy(response);
     return written;
   }
 
@@ -120,14 +120,14 @@ export class StreamWriter {
   heartbeat(applied: Index): void {
     // Bytes under way are a sign of life as well.
     if (!this.#connection || this.#connection.response.writableLength > 0) return;
-    const { response, onTaken } = this.#connection;
+    const { response, onWritten } = this.#connection;
     const frame = this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : encodeLinkHeartbeat(applied);
-    writeChunk(response, { parts: [frame], bytes: frame.length }, onTaken);
-    this.#noteBusy(response);
+    writeChunk(response, { parts: [frame], bytes: frame.length }, onWritten);
+    this.#trackBusy(response);
   }
 
   /** Its deadline begins anew. */
-  afterStandstill(): void {
+  afterPause(): void {
     if (this.#busySinceMs !== undefined) this.#busySinceMs = this.#clock.monotonicMs();
   }
 
@@ -149,7 +149,7 @@ export class StreamWriter {
     this.#queue = [];
     this.#queuedBytes = 0;
     this.#busySinceMs = undefined;
-    if (response.socket) cutConnection(response.socket);
+    if (response.socket) abortConnection(response.socket);
     response.destroy();
     this.#onLost(hadQueue);
   }
@@ -169,7 +169,7 @@ export class StreamWriter {
     return { parts, bytes };
   }
 
-  #noteBusy(response: ServerResponse): void {
+  #trackBusy(response: ServerResponse): void {
     if (response.writableLength > 0) this.#busySinceMs ??= this.#clock.monotonicMs();
   }
 }

@@ -18,7 +18,7 @@ export class UrlPicker {
   }
 
   /** Two that fail at once on the same URL move on by one. */
-  unreachable(url: string): void {
+  markUnreachable(url: string): void {
     if (url === this.#urls[this.#picked]) this.#picked = (this.#picked + 1) % this.#urls.length;
   }
 

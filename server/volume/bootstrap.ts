@@ -8,9 +8,9 @@ import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, RemoteMember, RemoteMembers } from "../ports/network.ts";
 import { encodeConfChange } from "../proto/raft-codec-confchange.ts";
 import { ConfChangeType, EntryType, type Entry, type HardState } from "../proto/raft-message.ts";
-import { clusterIdOf, memberId } from "./member-id.ts";
+import { computeClusterId, memberId } from "./member-id.ts";
 import { readableMembers } from "./readable-members.ts";
-import { sameTexts, type SameUrls } from "./same-urls.ts";
+import { sameStrings, type SameUrls } from "./same-urls.ts";
 
 /** How long one peer may take to say whether it knows us. */
 const PEER_TIMEOUT_MS = 1000;
@@ -38,7 +38,7 @@ export interface MemberIdentity {
 }
 
 /** Who a fresh member is, and what its log begins with. */
-export interface Identity extends MemberIdentity {
+export interface BootstrapState extends MemberIdentity {
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
   /** The members as known before any entry is applied: whom to talk to first. */
@@ -54,7 +54,7 @@ export class BootstrapError extends ExplainedError {
 export class WrongMemberError extends BootstrapError {}
 
 /** Listens for members that miss this one, and resolves with their peer URLs. */
-export type EarlyCallers = () => Promise<readonly string[]>;
+export type FindEarlyPeers = () => Promise<readonly string[]>;
 
 /**
  * The identity of a member of a new cluster, once no peer says that it was born before. The flags of a lone founder name
@@ -63,18 +63,18 @@ export type EarlyCallers = () => Promise<readonly string[]>;
 export async function bootstrapNew(
   cluster: InitialCluster,
   calls: PeerCalls,
-  earlyPeers?: EarlyCallers,
-): Promise<Identity> {
+  earlyPeers?: FindEarlyPeers,
+): Promise<BootstrapState> {
   const identity = newClusterIdentity(cluster);
   const { selfId, peers } = identity;
-  const founders = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
-  const callers = founders.length === 0 && earlyPeers ? await earlyPeers() : [];
-  await refuseSecondBirth(identity, [...founders, ...callers.map((url) => [url])], calls);
+  const initialPeers = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
+  const earlyPeerUrls = initialPeers.length === 0 && earlyPeers ? await earlyPeers() : [];
+  await rejectSecondBootstrap(identity, [...initialPeers, ...earlyPeerUrls.map((url) => [url])], calls);
   return identity;
 }
 
 /** What each member of a new cluster finds out by itself: its id, the cluster's, and the same first entries. */
-export function newClusterIdentity(cluster: InitialCluster): Identity {
+export function newClusterIdentity(cluster: InitialCluster): BootstrapState {
   const members = withIds(cluster);
   const self = must(members.find((member) => member.name === cluster.selfName));
   const ids = members.map((member) => member.id);
@@ -85,7 +85,7 @@ export function newClusterIdentity(cluster: InitialCluster): Identity {
   });
   return {
     selfId: self.id,
-    clusterId: clusterIdOf(ids),
+    clusterId: computeClusterId(ids),
     entries,
     hardState: { term: 1, vote: 0n, commit: entries.length },
     peers: members,
@@ -93,7 +93,7 @@ export function newClusterIdentity(cluster: InitialCluster): Identity {
 }
 
 /** Whom a member that joins a running cluster asks, and how it knows its URLs there. */
-export interface JoinWorld {
+export interface JoinDependencies {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -103,16 +103,19 @@ export interface JoinWorld {
 }
 
 /** The identity of a member that was added to a running cluster. */
-export async function bootstrapExisting(cluster: InitialCluster, world: JoinWorld): Promise<Identity> {
-  const { calls, logger, sameUrls } = world;
+export async function bootstrapExisting(
+  cluster: InitialCluster,
+  dependencies: JoinDependencies,
+): Promise<BootstrapState> {
+  const { calls, logger, sameUrls } = dependencies;
   const others = cluster.members.filter((member) => member.name !== cluster.selfName);
   const remote = await membersOfRunningCluster(others, calls, logger);
-  const wanted = must(cluster.members.find((member) => member.name === cluster.selfName));
+  const configuredSelf = must(cluster.members.find((member) => member.name === cluster.selfName));
   const self = cluster.joinsAs
-    ? announcedLearner(remote, wanted, cluster.joinsAs)
-    : await memberByFlags(remote, cluster, sameUrls);
-  await checkVersions(remote.members, self.id, world);
-  if (!cluster.joinsAs) await refuseNeededDisk(self, remote.members, world);
+    ? findExpectedLearner(remote, configuredSelf, cluster.joinsAs)
+    : await findMemberByFlags(remote, cluster, sameUrls);
+  await checkVersions(remote.members, self.id, dependencies);
+  if (!cluster.joinsAs) await checkSafeToRejoin(self, remote.members, dependencies);
   return {
     selfId: self.id,
     clusterId: remote.clusterId,
@@ -126,23 +129,29 @@ export async function bootstrapExisting(cluster: InitialCluster, world: JoinWorl
  * The member that whoever added it has told us to be: a learner that has never run, at our peer URLs. Both sides have these
  * from whoever added it, so they are the same letter for letter, and no name is asked for.
  */
-function announcedLearner(remote: RemoteMembers, wanted: InitialMember, announced: MemberIdentity): RemoteMember {
-  const id = hexId(announced.selfId);
-  const urls = wanted.peerUrls.join(",");
-  if (remote.clusterId !== announced.clusterId) {
+function findExpectedLearner(
+  remote: RemoteMembers,
+  configuredSelf: InitialMember,
+  expected: MemberIdentity,
+): RemoteMember {
+  const id = hexId(expected.selfId);
+  const urls = configuredSelf.peerUrls.join(",");
+  if (remote.clusterId !== expected.clusterId) {
     throw new WrongMemberError(
       `refusing to join: the responding cluster has ID ${hexId(remote.clusterId)}, but ` +
-        `${hexId(announced.clusterId)} was expected`,
+        `${hexId(expected.clusterId)} was expected`,
     );
   }
-  const self = onePerPlace(remote.members).find((member) => sameTexts(member.peerUrls, wanted.peerUrls));
+  const self = withoutReplacedVoters(remote.members).find((member) =>
+    sameStrings(member.peerUrls, configuredSelf.peerUrls),
+  );
   if (!self) {
     throw new BootstrapError(
       `the running cluster has no member with the peer URLs ${urls}: add it as a learner before starting it ` +
         `as ${id}`,
     );
   }
-  if (self.id !== announced.selfId) {
+  if (self.id !== expected.selfId) {
     throw new BootstrapError(
       `the member with the peer URLs ${urls} has ID ${hexId(self.id)}, not ${id}: start it with the ID ` +
         "that the cluster lists",
@@ -158,29 +167,29 @@ function announcedLearner(remote: RemoteMembers, wanted: InitialMember, announce
 }
 
 /** The member that the running cluster has at our peer URLs, if the flags name the same members as it does. */
-async function memberByFlags(
+async function findMemberByFlags(
   remote: RemoteMembers,
-  { members: named, selfName }: InitialCluster,
+  { members: configured, selfName }: InitialCluster,
   sameUrls: SameUrls | undefined,
 ): Promise<RemoteMember> {
-  const places = onePerPlace(remote.members);
-  if (places.length !== named.length) {
+  const clusterMembers = withoutReplacedVoters(remote.members);
+  if (clusterMembers.length !== configured.length) {
     throw new BootstrapError(
-      `member count is unequal: --initial-cluster lists ${String(named.length)} members, but the running ` +
-        `cluster has ${String(places.length)}: add the member first ("etcdctl member add") and list all members`,
+      `member count is unequal: --initial-cluster lists ${String(configured.length)} members, but the running ` +
+        `cluster has ${String(clusterMembers.length)}: add the member first ("etcdctl member add") and list all members`,
     );
   }
-  const members = sameUrls ? await asTheClusterWrites(named, places, sameUrls) : named;
-  const wanted = must(members.find((member) => member.name === selfName));
-  const self = places.find((member) => sameTexts(member.peerUrls, wanted.peerUrls));
+  const members = sameUrls ? await withClusterUrls(configured, clusterMembers, sameUrls) : configured;
+  const configuredSelf = must(members.find((member) => member.name === selfName));
+  const self = clusterMembers.find((member) => sameStrings(member.peerUrls, configuredSelf.peerUrls));
   if (!self) {
     throw new BootstrapError(
-      `the running cluster has no member with the peer URLs ${wanted.peerUrls.join(",")}: ` +
+      `the running cluster has no member with the peer URLs ${configuredSelf.peerUrls.join(",")}: ` +
         `add the member first ("etcdctl member add"), with exactly these URLs`,
     );
   }
   for (const member of members) {
-    if (!remote.members.some((candidate) => sameTexts(candidate.peerUrls, member.peerUrls))) {
+    if (!remote.members.some((candidate) => sameStrings(candidate.peerUrls, member.peerUrls))) {
       throw new BootstrapError(
         `unmatched member while checking PeerURLs: ${member.name} (${member.peerUrls.join(",")}) is not in the running cluster`,
       );
@@ -190,29 +199,32 @@ async function memberByFlags(
 }
 
 /** The named members with the URLs that the cluster has for them, where it writes them otherwise. */
-async function asTheClusterWrites(
-  named: readonly InitialMember[],
-  places: readonly RemoteMember[],
+async function withClusterUrls(
+  configured: readonly InitialMember[],
+  clusterMembers: readonly RemoteMember[],
   sameUrls: SameUrls,
 ): Promise<readonly InitialMember[]> {
-  const isKnown = ({ peerUrls }: InitialMember): boolean => places.some((place) => sameTexts(place.peerUrls, peerUrls));
-  const free = places.filter((place) => !named.some(({ peerUrls }) => sameTexts(place.peerUrls, peerUrls)));
+  const isKnown = ({ peerUrls }: InitialMember): boolean =>
+    clusterMembers.some((clusterMember) => sameStrings(clusterMember.peerUrls, peerUrls));
+  const unmatched = clusterMembers.filter(
+    (clusterMember) => !configured.some(({ peerUrls }) => sameStrings(clusterMember.peerUrls, peerUrls)),
+  );
   const members: InitialMember[] = [];
-  for (const member of named) {
-    const fits = isKnown(member)
+  for (const member of configured) {
+    const matches = isKnown(member)
       ? []
-      : await Promise.all(free.map((place) => sameUrls(place.peerUrls, member.peerUrls)));
-    const [place] = fits.includes(true) ? free.splice(fits.indexOf(true), 1) : [];
-    members.push(place ? { ...member, peerUrls: place.peerUrls } : member);
+      : await Promise.all(unmatched.map((clusterMember) => sameUrls(clusterMember.peerUrls, member.peerUrls)));
+    const [clusterMember] = matches.includes(true) ? unmatched.splice(matches.indexOf(true), 1) : [];
+    members.push(clusterMember ? { ...member, peerUrls: clusterMember.peerUrls } : member);
   }
   return members;
 }
 
 /** A learner may have the URLs of the voter that it replaces: whoever starts there now is the learner. */
-function onePerPlace(members: readonly RemoteMember[]): readonly RemoteMember[] {
+function withoutReplacedVoters(members: readonly RemoteMember[]): readonly RemoteMember[] {
   return members.filter(
     (member) =>
-      member.isLearner || !members.some((other) => other.isLearner && sameTexts(other.peerUrls, member.peerUrls)),
+      member.isLearner || !members.some((other) => other.isLearner && sameStrings(other.peerUrls, member.peerUrls)),
   );
 }
 
@@ -229,24 +241,28 @@ function withIds(cluster: InitialCluster): readonly RemoteMember[] {
 }
 
 /** A member that the others have seen alive once must not begin again with an empty disk. */
-async function refuseSecondBirth(
+async function rejectSecondBootstrap(
   { selfId, clusterId }: MemberIdentity,
   peers: readonly (readonly string[])[],
   calls: PeerCalls,
 ): Promise<void> {
-  const answers = await Promise.allSettled(peers.map((peerUrls) => calls.members(peerUrls, PEER_TIMEOUT_MS)));
-  for (const answer of answers) {
-    if (answer.status === "rejected") continue;
-    const { members } = answer.value;
-    const known = members.find((member) => member.id === selfId);
+  const results = await Promise.allSettled(peers.map((peerUrls) => calls.members(peerUrls, PEER_TIMEOUT_MS)));
+  for (const result of results) {
+    if (result.status === "rejected") continue;
+    const { members } = result.value;
+    const listedSelf = members.find((member) => member.id === selfId);
     // A peer that knows somebody's client URLs has applied all founders.
-    if (!known && answer.value.clusterId === clusterId && members.some(({ clientUrls }) => clientUrls.length > 0)) {
+    if (
+      !listedSelf &&
+      result.value.clusterId === clusterId &&
+      members.some(({ clientUrls }) => clientUrls.length > 0)
+    ) {
       throw new BootstrapError(
         `member ${hexId(selfId)} has been permanently removed from the cluster that these flags bootstrapped: ` +
           'add it again ("etcdctl member add") and start it with the flags that the command prints',
       );
     }
-    if (known && known.clientUrls.length > 0) {
+    if (listedSelf && listedSelf.clientUrls.length > 0) {
       throw new BootstrapError(
         `member ${hexId(selfId)} has already been bootstrapped: its data directory is empty, but the cluster ` +
           "knows it. To rejoin, start it with --initial-cluster-state=existing and all members in " +
@@ -261,18 +277,22 @@ async function refuseSecondBirth(
  * A voter that has run before may come back with an empty disk, as etcd's do, once nobody needs what it held: what was committed until
  * now is on a majority without it.
  */
-async function refuseNeededDisk(self: RemoteMember, members: readonly RemoteMember[], world: JoinWorld): Promise<void> {
+async function checkSafeToRejoin(
+  self: RemoteMember,
+  members: readonly RemoteMember[],
+  dependencies: JoinDependencies,
+): Promise<void> {
   const voters = members.filter((member) => !member.isLearner);
   // The other one of two has everything that was ever acknowledged.
   if (self.clientUrls.length === 0 || self.isLearner || voters.length <= 2) return;
   const others = voters.filter((member) => member.id !== self.id);
-  const wanted = Math.floor(voters.length / 2) + 1;
-  const readable = await readableMembers(others, { wanted, timeoutMs: JOIN_TIMEOUT_MS }, world);
-  if (readable.length >= wanted) return;
+  const minCount = Math.floor(voters.length / 2) + 1;
+  const readable = await readableMembers(others, { minCount, timeoutMs: JOIN_TIMEOUT_MS }, dependencies);
+  if (readable.length >= minCount) return;
   throw new BootstrapError(
     `member ${hexId(self.id)} has run before, and its data directory is empty. Writes that it acknowledged ` +
       `may be missing elsewhere, because only ${String(readable.length)} of the other members can serve ` +
-      `reads and ${String(wanted)} are needed. Start the other members first, then this one`,
+      `reads and ${String(minCount)} are needed. Start the other members first, then this one`,
   );
 }
 
@@ -297,26 +317,30 @@ async function membersOfRunningCluster(others: readonly InitialMember[], calls: 
   );
 }
 
-async function checkVersions(members: readonly RemoteMember[], self: NodeId, world: JoinWorld): Promise<void> {
-  const { calls, compatibility: { version: own } = DEFAULT_COMPATIBILITY } = world;
+async function checkVersions(
+  members: readonly RemoteMember[],
+  self: NodeId,
+  dependencies: JoinDependencies,
+): Promise<void> {
+  const { calls, compatibility: { version: ownVersion } = DEFAULT_COMPATIBILITY } = dependencies;
   const others = members.filter((member) => member.id !== self);
-  const answers = await Promise.allSettled(others.map((member) => calls.version(member.peerUrls, JOIN_TIMEOUT_MS)));
-  const [ownMajor, ownMinor] = majorMinor(own);
-  let hasAnswer = false;
-  for (const answer of answers) {
-    if (answer.status === "rejected") continue;
-    hasAnswer = true;
-    const version = answer.value.etcdcluster;
+  const results = await Promise.allSettled(others.map((member) => calls.version(member.peerUrls, JOIN_TIMEOUT_MS)));
+  const [ownMajor, ownMinor] = majorMinor(ownVersion);
+  let hasResponse = false;
+  for (const result of results) {
+    if (result.status === "rejected") continue;
+    hasResponse = true;
+    const version = result.value.etcdcluster;
     if (version === "not_decided") continue;
     const [major, minor] = majorMinor(version);
     if (major !== ownMajor || minor > ownMinor) {
       throw new BootstrapError(
-        `incompatible with current running cluster: its version is ${version}, but this member's is ${own}; ` +
+        `incompatible with current running cluster: its version is ${version}, but this member's is ${ownVersion}; ` +
           "check --compatibility",
       );
     }
   }
-  if (!hasAnswer && others.length > 0) {
+  if (!hasResponse && others.length > 0) {
     throw new BootstrapError("incompatible with current running cluster: no member responded to /version");
   }
 }

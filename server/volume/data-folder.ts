@@ -37,7 +37,7 @@ export function storeFolder(folder: DataFolder, index: Index): string {
 }
 
 /** The index in a store's name. */
-export function indexOfStore(name: string): Index {
+export function parseStoreIndex(name: string): Index {
   return Number.parseInt(STORE_FOLDER.exec(name)?.[1] ?? "0", 16);
 }
 
@@ -50,7 +50,7 @@ export async function newestStoreFolder(disk: Disk, folder: DataFolder): Promise
 }
 
 /** What the last process renamed and did not come to sync is here now, but a power cut would still take it back. */
-export async function syncNames(disk: Disk, folder: DataFolder): Promise<void> {
+export async function syncDirectoryEntries(disk: Disk, folder: DataFolder): Promise<void> {
   for (const path of [folder.wal, dirname(folder.wal), folder.member]) await disk.syncFolder(path);
 }
 
@@ -76,7 +76,7 @@ export class DataFolderError extends ExplainedError {
 export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
   if (await isPrepared(disk, folder)) {
     await checkFormat(disk, folder);
-    if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(openedByEtcd(folder));
+    if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(openedByEtcdMessage(folder));
     return;
   }
   if (folder.member !== restoringFolder(folder.root) && (await disk.exists(restoringFolder(folder.root)))) {
@@ -85,10 +85,10 @@ export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<v
         "again, or empty the directory to start without the snapshot",
     );
   }
-  if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(writtenByEtcd(folder));
+  if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(writtenByEtcdMessage(folder));
 }
 
-function writtenByEtcd(folder: DataFolder): string {
+function writtenByEtcdMessage(folder: DataFolder): string {
   return (
     `data directory ${folder.root} was written by etcd, not by Kvorum. To replace one member of a running ` +
     'cluster, remove that member and add it again with an empty data directory ("etcdctl member remove", ' +
@@ -99,7 +99,7 @@ function writtenByEtcd(folder: DataFolder): string {
   );
 }
 
-function openedByEtcd(folder: DataFolder): string {
+function openedByEtcdMessage(folder: DataFolder): string {
   const database = etcdDatabasePath(folder);
   return (
     `data directory ${folder.root} is Kvorum's, but etcd has written to it: ${database} is etcd's ` +

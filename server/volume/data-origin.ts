@@ -9,7 +9,7 @@ import type { SnapshotRow } from "../snapshot/snapshot-file.ts";
 export type DataOrigin = string;
 
 /** The origin of members that found a cluster without data. */
-export const NO_DATA: DataOrigin = "empty";
+export const EMPTY_ORIGIN: DataOrigin = "empty";
 
 /** Rows that say where a member was when the snapshot was taken: they are replaced. */
 const POSITION_ROWS: ReadonlySet<string> = new Set(
@@ -17,7 +17,7 @@ const POSITION_ROWS: ReadonlySet<string> = new Set(
 );
 
 /** Works out the origin of members that are restored from the rows that pass through. */
-export class RestoredOrigin {
+export class OriginHasher {
   readonly #hash = createHash("sha256");
 
   /** `bumpRevision`: what is added to the revision of the rows. */
@@ -25,11 +25,11 @@ export class RestoredOrigin {
     this.#hash.update(`${String(bumpRevision)}\n`);
   }
 
-  async *through(chunks: AsyncIterable<readonly SnapshotRow[]>): AsyncGenerator<readonly SnapshotRow[]> {
+  async *hashRows(chunks: AsyncIterable<readonly SnapshotRow[]>): AsyncGenerator<readonly SnapshotRow[]> {
     for await (const rows of chunks) {
       const parts = rows.filter(isData).flatMap(({ bucket, key, value }) => {
-        const head = `${bucket} ${String(key.length)} ${String(value.length)}\n`;
-        return [Buffer.from(head), key, value];
+        const header = `${bucket} ${String(key.length)} ${String(value.length)}\n`;
+        return [Buffer.from(header), key, value];
       });
       this.#hash.update(Buffer.concat(parts));
       yield rows;
@@ -43,11 +43,11 @@ export class RestoredOrigin {
 }
 
 /** Who the members are is no part of a cluster's data: a restored one has its own. */
-export function isOfMembers(bucket: string): boolean {
+export function isMembershipBucket(bucket: string): boolean {
   return bucket === "members" || bucket === "members_removed";
 }
 
 function isData({ bucket, key }: SnapshotRow): boolean {
-  if (isOfMembers(bucket)) return false;
+  if (isMembershipBucket(bucket)) return false;
   return bucket !== "meta" || !POSITION_ROWS.has(Buffer.from(key).toString());
 }

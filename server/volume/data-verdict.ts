@@ -1,21 +1,21 @@
 import { hexId, type Index, type Term } from "../base/ids.ts";
-import { ONLY_MEMBER_ADVICE } from "../ports/disk-error.ts";
-import { separateWalFolder, type LogMark, type StoreMark } from "./log-mark.ts";
+import { SINGLE_MEMBER_ADVICE } from "../ports/disk-error.ts";
+import { separateWalFolder, type LogIdentity, type StoreIdentity } from "./log-mark.ts";
 import { isSameMember } from "./permitted-member.ts";
 import type { WalMarker, WalSurvey } from "./wal-survey.ts";
 
 /** A log as it was found; without a mark an earlier release made it. */
 export interface FoundLog {
-  readonly mark: LogMark | undefined;
+  readonly identity: LogIdentity | undefined;
   readonly contents: WalSurvey;
 }
 
 /** The newest store as it was found; without a mark an earlier release made it. */
 export interface FoundStore {
   readonly folder: string;
-  readonly mark: StoreMark | undefined;
+  readonly identity: StoreIdentity | undefined;
   /** What its name says: the index of the snapshot that it came as, or 0. */
-  readonly namedAfter: Index;
+  readonly indexInName: Index;
 }
 
 /** What lies where a member is to start. */
@@ -50,38 +50,40 @@ export interface Refusal {
  * `judgePositions` compares their positions. A first start makes the log, then the store, then writes the first entry: so a
  * store without its log has lost it, and a log that holds nothing proves that the store beside it was never used.
  */
-export function judgeData(survey: DataSurvey): DataVerdict {
+export function checkDataIdentity(survey: DataSurvey): DataVerdict {
   const { log, store, walFolder } = survey;
-  if (!log) return store ? withoutLog(survey, store) : { kind: "begin" };
-  if (log.mark && !isSameMember(log.mark, log.contents)) {
+  if (!log) return store ? refuseWithoutLog(survey, store) : { kind: "begin" };
+  if (log.identity && !isSameMember(log.identity, log.contents)) {
     return refuse(
-      `the WAL in ${walFolder} was written by ${memberText(log.contents)}, but its marker file names ${memberText(log.mark)}`,
+      `the WAL in ${walFolder} was written by ${describeMember(log.contents)}, but its marker file names ${describeMember(log.identity)}`,
     );
   }
-  if (!store) return withoutStore(survey, log);
-  const { mark } = store;
-  if (mark && !isSameMember(mark, log.contents)) {
+  if (!store) return checkWithoutStore(survey, log);
+  const { identity } = store;
+  if (identity && !isSameMember(identity, log.contents)) {
     return refuse(
-      `the store ${store.folder} belongs to ${memberText(mark)}, but the WAL in ${walFolder} belongs to ` +
-        `${memberText(log.contents)}: give each member its own --data-dir and --wal-dir`,
+      `the store ${store.folder} belongs to ${describeMember(identity)}, but the WAL in ${walFolder} belongs to ` +
+        `${describeMember(log.contents)}: give each member its own --data-dir and --wal-dir`,
     );
   }
-  if (mark && mark.log !== log.mark?.log) {
-    return refuse(`the WAL in ${walFolder} does not belong to the store ${store.folder}: ${whereLogIs(survey, mark)}`);
+  if (identity && identity.logId !== log.identity?.logId) {
+    return refuse(
+      `the WAL in ${walFolder} does not belong to the store ${store.folder}: ${walLocationAdvice(survey, identity)}`,
+    );
   }
   return { kind: "resume", log, store };
 }
 
-function withoutLog(survey: DataSurvey, { folder, mark }: FoundStore): Refusal {
+function refuseWithoutLog(survey: DataSurvey, { folder, identity }: FoundStore): Refusal {
   return refuse(
-    `the store ${folder} has lost its WAL, which is not in ${survey.walFolder}: ${whereLogIs(survey, mark)}`,
+    `the store ${folder} has lost its WAL, which is not in ${survey.walFolder}: ${walLocationAdvice(survey, identity)}`,
   );
 }
 
-function withoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): DataVerdict {
+function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): DataVerdict {
   const { hasBegun, markers } = log.contents;
   // Etcd may be writing it just now.
-  if (!log.mark && !isPrepared) {
+  if (!log.identity && !isPrepared) {
     return refuse(
       `the WAL in ${walFolder} belongs to etcd or to a member with a different data directory. Set ` +
         "--data-dir to that member's directory, or choose a different --wal-dir. To import data from etcd, " +
@@ -90,21 +92,21 @@ function withoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): Dat
   }
   if (!hasBegun) return { kind: "begin" };
   // Earlier releases did not sync the name of their first store: a log that is still whole fills another one.
-  if (!log.mark && markers.every(({ index }) => index === 0)) return { kind: "resume", log, store: undefined };
+  if (!log.identity && markers.every(({ index }) => index === 0)) return { kind: "resume", log, store: undefined };
   return refuse(
-    `the WAL in ${walFolder} belongs to ${memberText(log.contents)}, but its store is missing: mount the ` +
+    `the WAL in ${walFolder} belongs to ${describeMember(log.contents)}, but its store is missing: mount the ` +
       "store's volume, or set --data-dir to its directory. If the store is lost, remove the member and add it " +
       "again with empty directories",
   );
 }
 
-function whereLogIs({ logElsewhere }: DataSurvey, mark: StoreMark | undefined): string {
+function walLocationAdvice({ logElsewhere }: DataSurvey, identity: StoreIdentity | undefined): string {
   if (logElsewhere !== undefined) return `the store's WAL is in ${logElsewhere}; start with --wal-dir=${logElsewhere}`;
-  const last = separateWalFolder(mark);
-  const before = last === undefined ? "" : ` (previously ${last})`;
+  const last = separateWalFolder(identity);
+  const previousLocation = last === undefined ? "" : ` (previously ${last})`;
   return (
-    `mount the WAL's volume, or set --wal-dir to its directory${before}. If the WAL is lost, remove the ` +
-    `member and add it again with empty directories. ${ONLY_MEMBER_ADVICE}`
+    `mount the WAL's volume, or set --wal-dir to its directory${previousLocation}. If the WAL is lost, remove the ` +
+    `member and add it again with empty directories. ${SINGLE_MEMBER_ADVICE}`
   );
 }
 
@@ -117,7 +119,7 @@ export type PositionVerdict =
   | Refusal;
 
 /** Decides whether a store that has applied up to a position goes with the log. */
-export function judgePositions(
+export function checkLogPositions(
   { contents }: FoundLog,
   store: FoundStore,
   { index, term }: { readonly index: Index; readonly term: Term },
@@ -131,15 +133,15 @@ export function judgePositions(
         "older copy; restore the store that belongs with this WAL",
     );
   }
-  const inLog = marker.index === index ? marker.term : contents.termAt(index);
-  if (inLog === term) return { kind: "fits", marker };
-  const isNewborn = store.mark ? index === store.mark.bornAt : store.namedAfter > 0;
-  if (isNewborn && index > 0) return { kind: "installed", marker };
+  const termInLog = marker.index === index ? marker.term : contents.termAt(index);
+  if (termInLog === term) return { kind: "fits", marker };
+  const isFreshSnapshot = store.identity ? index === store.identity.bornAt : store.indexInName > 0;
+  if (isFreshSnapshot && index > 0) return { kind: "installed", marker };
   return refuse(
     index > lastIndex
       ? `the WAL ends at entry ${String(lastIndex)}, but the store ${store.folder} ends at entry ` +
           `${String(index)}, so the WAL is an older copy; restore the WAL that belongs with this store`
-      : `entry ${String(index)} has term ${String(inLog)} in the WAL and term ${String(term)} in the store ` +
+      : `entry ${String(index)} has term ${String(termInLog)} in the WAL and term ${String(term)} in the store ` +
           `${store.folder}, so their histories have diverged; restore a WAL and a store that belong together`,
   );
 }
@@ -148,6 +150,6 @@ function refuse(reason: string): Refusal {
   return { kind: "refuse", reason };
 }
 
-function memberText({ selfId, clusterId }: Pick<LogMark, "selfId" | "clusterId">): string {
+function describeMember({ selfId, clusterId }: Pick<LogIdentity, "selfId" | "clusterId">): string {
   return `member ${hexId(selfId)} of cluster ${hexId(clusterId)}`;
 }

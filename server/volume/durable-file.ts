@@ -17,15 +17,15 @@ export async function readSmallFile(disk: Disk, path: string): Promise<string | 
 
 /** Puts a small file in place as a whole: after a crash it is the old one or the new one, and the new one stays. */
 export async function writeDurableFile(disk: Disk, path: string, text: string): Promise<void> {
-  const fresh = `${path}.new`;
-  await disk.remove(fresh);
-  const file = await disk.open(fresh, "create");
+  const temporaryPath = `${path}.new`;
+  await disk.remove(temporaryPath);
+  const file = await disk.open(temporaryPath, "create");
   try {
     await file.write([Buffer.from(text)], 0);
     await file.datasync();
   } finally {
     await file.close();
   }
-  await disk.rename(fresh, path);
+  await disk.rename(temporaryPath, path);
   await disk.syncFolder(dirname(path));
 }

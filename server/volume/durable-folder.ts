@@ -8,10 +8,11 @@ import type { Disk } from "../ports/disk.ts";
  */
 export async function makeDurableFolder(disk: Disk, path: string): Promise<void> {
   let topmost = path;
-  for (let at = path; at !== dirname(at) && !(await disk.exists(at)); at = dirname(at)) topmost = at;
+  for (let current = path; current !== dirname(current) && !(await disk.exists(current)); current = dirname(current))
+    topmost = current;
   await disk.makeFolder(path);
-  for (let at = path; ; at = dirname(at)) {
-    await disk.syncFolder(dirname(at));
-    if (at === topmost) return;
+  for (let current = path; ; current = dirname(current)) {
+    await disk.syncFolder(dirname(current));
+    if (current === topmost) return;
   }
 }

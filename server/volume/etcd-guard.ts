@@ -16,18 +16,18 @@ It is not a backup. To back up the data, or to move it to etcd, run
 "etcdctl snapshot save FILE" against a running member.
 `;
 
-interface Places {
+interface SnapshotFolder {
   /** `member/snap` of the data dir. */
   readonly snapshots: string;
 }
 
 /** Where etcd keeps its bbolt database. */
-export function etcdDatabasePath({ snapshots }: Places): string {
+export function etcdDatabasePath({ snapshots }: SnapshotFolder): string {
   return join(snapshots, "db");
 }
 
 /** Whether etcd has created its database in the data dir. */
-export async function hasEtcdDatabase(disk: Disk, folder: Places): Promise<boolean> {
+export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
   const path = etcdDatabasePath(folder);
   if (!(await disk.exists(path))) return false;
   try {
@@ -40,7 +40,7 @@ export async function hasEtcdDatabase(disk: Disk, folder: Places): Promise<boole
 }
 
 /** Creates the directory if it is missing. The note in it also makes tools that skip empty directories copy it. */
-export async function ensureEtcdGuard(disk: Disk, folder: Places): Promise<void> {
+export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<void> {
   const path = etcdDatabasePath(folder);
   const note = join(path, "README");
   if (await disk.exists(note)) return;

@@ -8,7 +8,7 @@ import {
   confChangeOfEntry,
   entryOfConfChange,
   isLeaveJoint,
-  jointEntryOf,
+  jointTransitionOf,
   leaveJointChange,
 } from "../raft/conf-change.ts";
 import type { EntryId } from "../raft/log.ts";
@@ -24,7 +24,7 @@ export interface ForceOptions {
   /** The members as the store has them. */
   readonly members: readonly PeerAddress[];
   /** Called before anything is written, with the members that would be removed and the last entry that is kept; rejects if that is wrong. */
-  readonly check: (others: readonly PeerAddress[], kept: EntryId) => Promise<void>;
+  readonly check: (others: readonly PeerAddress[], lastKeptEntry: EntryId) => Promise<void>;
 }
 
 /**
@@ -34,14 +34,14 @@ export interface ForceOptions {
  */
 export async function forceNewCluster(options: ForceOptions): Promise<RecoveredLog> {
   const { selfId, wal, log, logger } = options;
-  const commit = lastKept(log);
+  const commit = lastKeptIndex(log);
   const committed = log.entries.filter(({ index }) => index <= commit);
   const members = membersAfter(
     log.confState,
     options.members,
     committed.filter(({ index }) => index > log.appliedIndex),
   );
-  if (!members.voters.has(selfId)) throw new BootstrapError(withoutVote(selfId));
+  if (!members.voters.has(selfId)) throw new BootstrapError(notVoterMessage(selfId));
   const others = [...members.ids].filter((id) => id !== selfId);
   const changes: readonly Entry[] = [
     ...(members.isJoint ? [entryOfConfChange(leaveJointChange)] : []),
@@ -71,7 +71,7 @@ export async function forceNewCluster(options: ForceOptions): Promise<RecoveredL
  * Entries beyond the known commit index stay, although etcd drops them: the leader may have acknowledged them before it could
  * tell this member. Only a change of members that may not be committed goes, with all that follows it.
  */
-function lastKept({ hardState, appliedIndex, entries }: RecoveredLog): Index {
+function lastKeptIndex({ hardState, appliedIndex, entries }: RecoveredLog): Index {
   const commit = Math.max(hardState.commit, appliedIndex);
   const change = entries.find(({ index, type }) => index > commit && type !== EntryType.Normal);
   return change ? change.index - 1 : Math.max(commit, entries.at(-1)?.index ?? 0);
@@ -97,13 +97,13 @@ function membersAfter(
   const addresses = new Map(stored.map((member) => [member.id, member]));
   let isJoint = votersOutgoing.length > 0;
   for (const entry of pending) {
-    const given = confChangeOfEntry(entry);
-    if (given === undefined) continue;
-    const change = asConfChangeV2(given);
+    const decoded = confChangeOfEntry(entry);
+    if (decoded === undefined) continue;
+    const change = asConfChangeV2(decoded);
     if (hasNoEffect(change, voting)) continue;
     if (isLeaveJoint(change)) isJoint = false;
-    else if (jointEntryOf(change) !== "none") isJoint = true;
-    const { member } = contextOf(change);
+    else if (jointTransitionOf(change) !== "none") isJoint = true;
+    const { member } = parseChangeContext(change);
     if (member.peerUrls.length > 0) addresses.set(member.id, member);
     for (const { type, nodeId } of change.changes) {
       if (type === ConfChangeType.RemoveNode) addresses.delete(nodeId);
@@ -119,7 +119,7 @@ function membersAfter(
 /** Whether it will be refused when it is applied (`cluster/conf-change-plan`), as far as that is about who votes. */
 function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean {
   const { changes } = change;
-  const { among } = contextOf(change);
+  const { among } = parseChangeContext(change);
   if (among && (among.length !== voters.size || !among.every((id) => voters.has(id)))) return true;
   const isRemoved = (id: NodeId): boolean =>
     changes.some(({ type, nodeId }) => type === ConfChangeType.RemoveNode && nodeId === id);
@@ -127,11 +127,11 @@ function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean
   return isRemovalOnly && voters.size > 0 && [...voters].every(isRemoved);
 }
 
-function contextOf({ context }: ConfChangeV2): MemberContext {
+function parseChangeContext({ context }: ConfChangeV2): MemberContext {
   return parseMemberContext(context && context.length > 0 ? new TextDecoder().decode(context) : "{}");
 }
 
-function withoutVote(selfId: NodeId): string {
+function notVoterMessage(selfId: NodeId): string {
   return (
     `--force-new-cluster: member ${hexId(selfId)} is not a voter (it is a learner or was removed). Use the ` +
     "flag on a voting member, restore a snapshot, or restore from this member's store (\"etcdutl snapshot " +

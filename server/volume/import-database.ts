@@ -22,16 +22,16 @@ export interface ImportPlan {
 
 /** Copies the rows of etcd's buckets into a fresh store; they are synced when it resolves. Memory is bounded. */
 export async function importDatabase(
-  rowsOf: AsyncIterable<readonly SnapshotRow[]>,
+  chunks: AsyncIterable<readonly SnapshotRow[]>,
   store: Store,
   plan: ImportPlan,
 ): Promise<void> {
   let batch: StoreOperation[] = [];
   let bytes = 0;
   let writing: Promise<void> = Promise.resolve();
-  for await (const rows of rowsOf) {
-    for (const each of rows) {
-      const row = plan.change?.(each) ?? each;
+  for await (const rows of chunks) {
+    for (const sourceRow of rows) {
+      const row = plan.change?.(sourceRow) ?? sourceRow;
       if (!isBucket(row.bucket) || !plan.visit(row)) continue;
       batch.push({ key: bucketKey(row.bucket, row.key), value: row.value });
       bytes += row.key.length + row.value.length;
@@ -46,8 +46,8 @@ export async function importDatabase(
   }
   await writing;
   batch.push(...plan.finish());
-  const last = (): Promise<void> => store.write(batch, { sync: true });
-  await (plan.sync?.(last) ?? last());
+  const writeLastBatch = (): Promise<void> => store.write(batch, { sync: true });
+  await (plan.sync?.(writeLastBatch) ?? writeLastBatch());
 }
 
 /** The rows of bucket meta that say where in the log a state belongs, and who votes there. */

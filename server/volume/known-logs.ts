@@ -54,28 +54,28 @@ export class KnownLogs {
     return known;
   }
 
-  of(member: NodeId): string | undefined {
+  logId(member: NodeId): string | undefined {
     return this.#logs.get(hexId(member))?.log;
   }
 
-  firstOf(member: NodeId): string | undefined {
+  bootstrapLogId(member: NodeId): string | undefined {
     return this.#logs.get(hexId(member))?.first;
   }
 
-  appliedBy(member: NodeId): Index {
+  appliedIndex(member: NodeId): Index {
     return this.#logs.get(hexId(member))?.applied ?? 0;
   }
 
-  learn(member: NodeId, log: string, isFounders: boolean): void {
+  recordLogId(member: NodeId, log: string, isBootstrapLog: boolean): void {
     this.#logs.set(hexId(member), {
       log,
-      first: isFounders ? log : this.firstOf(member),
-      applied: this.appliedBy(member),
+      first: isBootstrapLog ? log : this.bootstrapLogId(member),
+      applied: this.appliedIndex(member),
     });
     this.#save();
   }
 
-  learnApplied(member: NodeId, applied: Index): void {
+  recordAppliedIndex(member: NodeId, applied: Index): void {
     const known = this.#logs.get(hexId(member));
     if (!known || known.applied === applied) return;
     known.applied = applied;
@@ -91,8 +91,9 @@ export class KnownLogs {
 
   async #write(): Promise<void> {
     this.#willWrite = false;
-    const all = (field: keyof KnownLog) => Object.fromEntries([...this.#logs].map(([id, known]) => [id, known[field]]));
-    const text = JSON.stringify({ ...all("log"), first: all("first"), applied: all("applied") });
+    const byMember = (field: keyof KnownLog) =>
+      Object.fromEntries([...this.#logs].map(([id, known]) => [id, known[field]]));
+    const text = JSON.stringify({ ...byMember("log"), first: byMember("first"), applied: byMember("applied") });
     try {
       await writeDurableFile(this.#disk, this.#path, `${text}\n`);
       this.#isFailing = false;

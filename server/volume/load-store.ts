@@ -3,9 +3,9 @@ import type { RecoveredState } from "../apply/state-loader.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../backend/buckets.ts";
 import { decodeRevision, encodeRevision } from "../backend/revision.ts";
-import { atOnce, type Slices } from "../base/slices.ts";
+import { runToCompletion, type Slices } from "../base/slices.ts";
 import { readAhead } from "./read-ahead.ts";
-import { OWN_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
+import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
 /** Bytes of rows taken in one turn of the event loop while a store is loaded: as many as LevelDB reads at a time. */
 const LOAD_SLICE_BYTES = 256 * 1024;
@@ -18,35 +18,35 @@ const LOAD_SLICE_BYTES = 256 * 1024;
 export async function loadStore(
   store: Store,
   machine: StateMachine,
-  run: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState> = atOnce,
+  run: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState> = runToCompletion,
 ): Promise<RecoveredState> {
   const loader = machine.loader();
   const [finished] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
   const compactedRevision = (finished && decodeRevision(finished)?.main) ?? -1;
-  const takeRow = ([key, value]: StoreRow): void => {
+  const loadRow = ([key, value]: StoreRow): void => {
     loader.row(key, value);
     loader.checkMemory(compactedRevision);
   };
-  await eachRow(store, OWN_ROWS, takeRow);
+  await forEachRow(store, PRIVATE_ROWS, loadRow);
   const saved = await usableSavedIndex(store);
   if (!saved) {
-    await eachRow(store, ALL_BUCKETS, takeRow);
+    await forEachRow(store, ALL_BUCKETS, loadRow);
     return run(loader.finish());
   }
-  await eachRow(store, pageRange(saved), ([, page]) => {
+  await forEachRow(store, pageRange(saved), ([, page]) => {
     loader.indexPage(page);
     loader.checkMemory(compactedRevision);
   });
   const after = bucketRange("key", encodeRevision(saved.revision + 1, 0, false));
-  await eachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, takeRow);
-  await eachRow(store, { from: after.from, to: ALL_BUCKETS.to }, takeRow);
+  await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
+  await forEachRow(store, { from: after.from, to: ALL_BUCKETS.to }, loadRow);
   return run(loader.finish(saved));
 }
 
-async function eachRow(store: Store, range: StoreRange, take: (row: StoreRow) => void): Promise<void> {
+async function forEachRow(store: Store, range: StoreRange, visit: (row: StoreRow) => void): Promise<void> {
   const scan = store.scan(range);
   try {
-    for await (const rows of readAhead(scan, LOAD_SLICE_BYTES)) for (const row of rows) take(row);
+    for await (const rows of readAhead(scan, LOAD_SLICE_BYTES)) for (const row of rows) visit(row);
   } finally {
     await scan.close();
   }

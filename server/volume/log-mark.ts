@@ -9,7 +9,7 @@ import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 import { parseHexId } from "./permit.ts";
 
 /** Lies beside the segments of a log and in the folder of a store. etcd's tools and LevelDB pass over it. */
-const MARK_FILE = "kvorum.json";
+const MARKER_FILE = "kvorum.json";
 /** What we write; a higher number means that a newer release wrote it. */
 const FORMAT_VERSION = 1;
 
@@ -17,15 +17,15 @@ const FORMAT_VERSION = 1;
  * Tells logs apart. Member and cluster do not suffice: both follow from names and URLs, so a cluster that is founded
  * again has the same ones.
  */
-export interface LogMark extends MemberIdentity {
+export interface LogIdentity extends MemberIdentity {
   /** Random, from the log's first start. */
-  readonly log: bigint;
+  readonly logId: bigint;
   /** What the log begins after; undefined for a member that joined, and for one that an earlier release began. */
   readonly origin?: DataOrigin | undefined;
 }
 
 /** Which log a store belongs to. */
-export interface StoreMark extends LogMark {
+export interface StoreIdentity extends LogIdentity {
   /** What the store had applied when it was made: a snapshot's index, or 0. */
   readonly bornAt: Index;
   /** Where the log was when the member last started, to say it when it is missing. */
@@ -33,86 +33,91 @@ export interface StoreMark extends LogMark {
 }
 
 /** Where the log last was, if that was outside of a data dir: by --wal-dir. */
-export function separateWalFolder(mark: StoreMark | undefined): string | undefined {
-  if (!mark) return undefined;
-  return basename(dirname(mark.walFolder)) === "member" ? undefined : mark.walFolder;
+export function separateWalFolder(identity: StoreIdentity | undefined): string | undefined {
+  if (!identity) return undefined;
+  return basename(dirname(identity.walFolder)) === "member" ? undefined : identity.walFolder;
 }
 
 /** The mark of a log that begins now. */
-export function newLogMark({ selfId, clusterId }: MemberIdentity, random: Random, origin?: DataOrigin): LogMark {
+export function newLogIdentity(
+  { selfId, clusterId }: MemberIdentity,
+  random: Random,
+  origin?: DataOrigin,
+): LogIdentity {
   const [high, low] = [random.below(2 ** 32), random.below(2 ** 32)];
-  return { selfId, clusterId, log: (BigInt(high) << 32n) | BigInt(low) | 1n, origin };
+  return { selfId, clusterId, logId: (BigInt(high) << 32n) | BigInt(low) | 1n, origin };
 }
 
 /** Durable once it resolves. */
-export async function writeLogMark(disk: Disk, folder: string, mark: LogMark): Promise<void> {
-  await writeDurableFile(disk, join(folder, MARK_FILE), text(mark, {}));
+export async function writeLogIdentity(disk: Disk, folder: string, identity: LogIdentity): Promise<void> {
+  await writeDurableFile(disk, join(folder, MARKER_FILE), formatMarkerFile(identity, {}));
 }
 
 /** Durable once it resolves. */
-export async function writeStoreMark(disk: Disk, folder: string, mark: StoreMark): Promise<void> {
-  const { bornAt, walFolder } = mark;
-  await writeDurableFile(disk, join(folder, MARK_FILE), text(mark, { bornAt, walFolder }));
+export async function writeStoreIdentity(disk: Disk, folder: string, identity: StoreIdentity): Promise<void> {
+  const { bornAt, walFolder } = identity;
+  await writeDurableFile(disk, join(folder, MARKER_FILE), formatMarkerFile(identity, { bornAt, walFolder }));
 }
 
 /** Undefined if a release that knew no marks made the log. */
-export async function readLogMark(disk: Disk, folder: string): Promise<LogMark | undefined> {
-  return readMark(disk, folder, logMarkFrom);
+export async function readLogIdentity(disk: Disk, folder: string): Promise<LogIdentity | undefined> {
+  return readMarkerFile(disk, folder, parseLogIdentity);
 }
 
 /** Undefined if a release that knew no marks made the store. */
-export async function readStoreMark(disk: Disk, folder: string): Promise<StoreMark | undefined> {
-  return readMark(disk, folder, (fields) => {
+export async function readStoreIdentity(disk: Disk, folder: string): Promise<StoreIdentity | undefined> {
+  return readMarkerFile(disk, folder, (fields) => {
     const { bornAt, walFolder } = fields;
     if (typeof bornAt !== "number" || typeof walFolder !== "string") throw new SyntaxError("not a store marker file");
-    return { ...logMarkFrom(fields), bornAt, walFolder };
+    return { ...parseLogIdentity(fields), bornAt, walFolder };
   });
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-async function readMark<T>(disk: Disk, folder: string, parse: (fields: Fields) => T): Promise<T | undefined> {
-  const path = join(folder, MARK_FILE);
+async function readMarkerFile<T>(disk: Disk, folder: string, parse: (fields: Fields) => T): Promise<T | undefined> {
+  const path = join(folder, MARKER_FILE);
   const content = await readSmallFile(disk, path);
   if (content === undefined) return undefined;
   try {
-    return parse(fieldsOf(content));
+    return parse(parseFields(content));
   } catch (error) {
-    if (error instanceof SyntaxError) throw new DataFolderError(`${path} cannot be used: ${error.message}; ${MEND}`);
+    if (error instanceof SyntaxError)
+      throw new DataFolderError(`${path} cannot be used: ${error.message}; ${REPAIR_ADVICE}`);
     throw error;
   }
 }
 
 /** Log and store are then compared by their positions, as an earlier release's. */
-const MEND =
-  `if you are sure that the WAL and the store belong together, remove ${MARK_FILE} from both, and the ` +
+const REPAIR_ADVICE =
+  `if you are sure that the WAL and the store belong together, remove ${MARKER_FILE} from both, and the ` +
   "next start re-creates it";
 
-function fieldsOf(content: string): Fields {
+function parseFields(content: string): Fields {
   const fields: unknown = JSON.parse(content);
   if (typeof fields !== "object" || fields === null) throw new SyntaxError("not a JSON object");
   const { format } = fields as Fields;
   if (typeof format !== "number") throw new SyntaxError("the format field is missing or invalid");
   if (format > FORMAT_VERSION) {
     throw new DataFolderError(
-      `${MARK_FILE} has format ${String(format)}, written by a newer release: start the newer release again`,
+      `${MARKER_FILE} has format ${String(format)}, written by a newer release: start the newer release again`,
     );
   }
   return fields as Fields;
 }
 
-function logMarkFrom(fields: Fields): LogMark {
+function parseLogIdentity(fields: Fields): LogIdentity {
   const { origin } = fields;
   if (origin !== undefined && typeof origin !== "string") throw new SyntaxError("the origin field is not a string");
   return {
     origin,
     selfId: parseHexId(fields, "memberId"),
     clusterId: parseHexId(fields, "clusterId"),
-    log: parseHexId(fields, "log"),
+    logId: parseHexId(fields, "log"),
   };
 }
 
-function text({ selfId, clusterId, log, origin }: LogMark, more: Fields): string {
-  const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId), log: hexId(log), origin };
-  return `${JSON.stringify({ format: FORMAT_VERSION, ...ids, ...more })}\n`;
+function formatMarkerFile({ selfId, clusterId, logId, origin }: LogIdentity, extraFields: Fields): string {
+  const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId), log: hexId(logId), origin };
+  return `${JSON.stringify({ format: FORMAT_VERSION, ...ids, ...extraFields })}\n`;
 }

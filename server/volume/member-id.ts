@@ -8,7 +8,7 @@ export function memberId(peerUrls: readonly string[], token: string, unixSeconds
 }
 
 /** A cluster's id from the ids of its first members. */
-export function clusterIdOf(members: readonly NodeId[]): ClusterId {
+export function computeClusterId(members: readonly NodeId[]): ClusterId {
   const bytes = Buffer.alloc(8 * members.length);
   members.toSorted(byValue).forEach((id, position) => bytes.writeBigUInt64BE(id, 8 * position));
   return firstEightBytes(createHash("sha1").update(bytes).digest());

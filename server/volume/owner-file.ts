@@ -1,6 +1,6 @@
 import { hexId } from "../base/ids.ts";
 import type { MemberIdentity } from "./bootstrap.ts";
-import { parseHexId, permitFrom, permitJson, type Permit } from "./permit.ts";
+import { parseHexId, permitFromJson, permitJson, type Permit } from "./permit.ts";
 
 /** What we write; a higher number means that a newer release wrote it. */
 const FORMAT_VERSION = 1;
@@ -26,14 +26,14 @@ export type OwnerFile = GrantedOwner | StartedOwner;
 /** The text of the file: JSON, for people too. */
 export function formatOwnerFile(owner: OwnerFile): string {
   const { state, permit } = owner;
-  const who =
+  const memberFields =
     owner.state === "started" ? memberJson(owner.member) : owner.before && { before: memberJson(owner.before) };
-  return `${JSON.stringify({ format: FORMAT_VERSION, state, ...who, permit: permitJson(permit) }, undefined, 2)}\n`;
+  return `${JSON.stringify({ format: FORMAT_VERSION, state, ...memberFields, permit: permitJson(permit) }, undefined, 2)}\n`;
 }
 
 /** The inverse; throws a SyntaxError that says what is wrong with the file. */
 export function parseOwnerFile(text: string): OwnerFile {
-  const file = object(JSON.parse(text), "it");
+  const file = requireObject(JSON.parse(text), "it");
   const { format, state } = file;
   if (typeof format !== "number") throw new SyntaxError("the format field is missing or invalid");
   if (format > FORMAT_VERSION) {
@@ -41,24 +41,24 @@ export function parseOwnerFile(text: string): OwnerFile {
       `it has format ${String(format)}, written by a newer release; this release supports format ${String(FORMAT_VERSION)}`,
     );
   }
-  const permit = permitFrom(file["permit"]);
+  const permit = permitFromJson(file["permit"]);
   const { before } = file;
   if (state === "granted") {
-    return { state, permit, ...(before !== undefined && { before: memberFrom(object(before, "before")) }) };
+    return { state, permit, ...(before !== undefined && { before: parseMember(requireObject(before, "before")) }) };
   }
   if (state !== "started") throw new SyntaxError(`unknown state ${JSON.stringify(state)}`);
-  return { state, permit, member: memberFrom(file) };
+  return { state, permit, member: parseMember(file) };
 }
 
 function memberJson({ selfId, clusterId }: MemberIdentity): Readonly<Record<string, string>> {
   return { memberId: hexId(selfId), etcdClusterId: hexId(clusterId) };
 }
 
-function memberFrom(of: Readonly<Record<string, unknown>>): MemberIdentity {
-  return { selfId: parseHexId(of, "memberId"), clusterId: parseHexId(of, "etcdClusterId") };
+function parseMember(fields: Readonly<Record<string, unknown>>): MemberIdentity {
+  return { selfId: parseHexId(fields, "memberId"), clusterId: parseHexId(fields, "etcdClusterId") };
 }
 
-function object(value: unknown, what: string): Readonly<Record<string, unknown>> {
-  if (typeof value !== "object" || value === null) throw new SyntaxError(`${what} is not a JSON object`);
+function requireObject(value: unknown, description: string): Readonly<Record<string, unknown>> {
+  if (typeof value !== "object" || value === null) throw new SyntaxError(`${description} is not a JSON object`);
   return value as Readonly<Record<string, unknown>>;
 }

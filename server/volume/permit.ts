@@ -11,23 +11,23 @@ export type PermitMode = "New" | "Join" | "Restore" | "Adopt";
  * The operator's leave to start a member on a volume that holds none yet, for one pod and one time.
  * Its JSON is what the operator signs and what the volume's owner file keeps.
  */
-export type Permit = PermitOf<"New"> | PermitOf<"Restore"> | JoinPermit | AdoptPermit;
+export type Permit = BasePermit<"New"> | BasePermit<"Restore"> | JoinPermit | AdoptPermit;
 
 /** A permit that says which member of which cluster this is to be. */
-export interface JoinPermit extends PermitOf<"Join"> {
+export interface JoinPermit extends BasePermit<"Join"> {
   readonly memberId: NodeId;
   readonly etcdClusterId: ClusterId;
 }
 
 /** A permit that makes the volume and its member those of this EtcdCluster. */
-export interface AdoptPermit extends PermitOf<"Adopt"> {
+export interface AdoptPermit extends BasePermit<"Adopt"> {
   readonly memberId: NodeId;
   readonly etcdClusterId: ClusterId;
   /** The EtcdCluster that the volume has belonged to until now. */
   readonly formerClusterUid: string;
 }
 
-interface PermitOf<Mode extends PermitMode> {
+interface BasePermit<Mode extends PermitMode> {
   readonly mode: Mode;
   readonly clusterUid: string;
   readonly podName: string;
@@ -46,28 +46,28 @@ export interface SignedPermit {
 
 /** Reads the envelope; throws a SyntaxError that says what is wrong with it. */
 export function parseSignedPermit(text: string): SignedPermit {
-  const envelope = record(parseJson(text, "the body"), "the body");
+  const envelope = requireObject(parseJson(text, "the body"), "the body");
   return {
-    payload: Buffer.from(nonEmpty(envelope, "payload"), "base64"),
-    signature: Buffer.from(nonEmpty(envelope, "signature"), "base64"),
+    payload: Buffer.from(requireString(envelope, "payload"), "base64"),
+    signature: Buffer.from(requireString(envelope, "signature"), "base64"),
   };
 }
 
 /** Reads the payload; throws a SyntaxError that says what is wrong with it. */
 export function parsePermit(text: string): Permit {
-  return permitFrom(parseJson(text, "the permit"));
+  return permitFromJson(parseJson(text, "the permit"));
 }
 
 /** The permit that a JSON value holds; throws a SyntaxError that says what is wrong with it. */
-export function permitFrom(value: unknown): Permit {
-  const permit = record(value, "the permit");
+export function permitFromJson(value: unknown): Permit {
+  const permit = requireObject(value, "the permit");
   const common = {
-    clusterUid: nonEmpty(permit, "clusterUid"),
-    podName: nonEmpty(permit, "podName"),
-    podUid: nonEmpty(permit, "podUid"),
+    clusterUid: requireString(permit, "clusterUid"),
+    podName: requireString(permit, "podName"),
+    podUid: requireString(permit, "podUid"),
     initialCluster: initialMembers(permit["initialCluster"]),
-    token: nonEmpty(permit, "token"),
-    issuedAt: instant(permit, "issuedAt"),
+    token: requireString(permit, "token"),
+    issuedAt: requireTimestamp(permit, "issuedAt"),
   };
   const mode = permit["mode"];
   switch (mode) {
@@ -87,7 +87,7 @@ export function permitFrom(value: unknown): Permit {
         mode,
         memberId: parseHexId(permit, "memberId"),
         etcdClusterId: parseHexId(permit, "etcdClusterId"),
-        formerClusterUid: nonEmpty(permit, "formerClusterUid"),
+        formerClusterUid: requireString(permit, "formerClusterUid"),
       };
     default:
       throw new SyntaxError(`the permit's mode is ${JSON.stringify(mode)}: it must be New, Join, Restore or Adopt`);
@@ -116,8 +116,8 @@ export function isSamePermit(a: Permit, b: Permit): boolean {
 }
 
 /** A 64-bit id in a field of a JSON object: lower-case hex without 0x, as everywhere outside gRPC. */
-export function parseHexId(of: Readonly<Record<string, unknown>>, field: string): bigint {
-  const text = of[field];
+export function parseHexId(fields: Readonly<Record<string, unknown>>, field: string): bigint {
+  const text = fields[field];
   if (typeof text === "string" && /^[0-9a-f]{1,16}$/.test(text) && !/^0+$/.test(text)) return BigInt(`0x${text}`);
   throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a 64-bit ID in lower-case hex`);
 }
@@ -127,40 +127,45 @@ function initialMembers(value: unknown): readonly InitialMember[] {
     throw new SyntaxError("initialCluster must be a list of members with name and peerUrls");
   }
   return value.map((entry: unknown) => {
-    const { name, peerUrls } = record(entry, "a member of initialCluster");
-    if (typeof name !== "string" || !Array.isArray(peerUrls) || peerUrls.length === 0 || !peerUrls.every(isText)) {
+    const { name, peerUrls } = requireObject(entry, "a member of initialCluster");
+    if (
+      typeof name !== "string" ||
+      !Array.isArray(peerUrls) ||
+      peerUrls.length === 0 ||
+      !peerUrls.every(isNonEmptyString)
+    ) {
       throw new SyntaxError("a member of initialCluster must have a name and a list of peerUrls");
     }
     return { name, peerUrls };
   });
 }
 
-function isText(value: unknown): value is string {
+function isNonEmptyString(value: unknown): value is string {
   return typeof value === "string" && value !== "";
 }
 
-function instant(of: Readonly<Record<string, unknown>>, field: string): string {
-  const text = nonEmpty(of, field);
+function requireTimestamp(fields: Readonly<Record<string, unknown>>, field: string): string {
+  const text = requireString(fields, field);
   if (Number.isNaN(Date.parse(text)))
     throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a timestamp`);
   return text;
 }
 
-function nonEmpty(of: Readonly<Record<string, unknown>>, field: string): string {
-  const text = of[field];
-  if (isText(text)) return text;
+function requireString(fields: Readonly<Record<string, unknown>>, field: string): string {
+  const text = fields[field];
+  if (isNonEmptyString(text)) return text;
   throw new SyntaxError(`${field} is missing or is not a string`);
 }
 
-function record(value: unknown, what: string): Readonly<Record<string, unknown>> {
+function requireObject(value: unknown, description: string): Readonly<Record<string, unknown>> {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
-  throw new SyntaxError(`${what} is not a JSON object`);
+  throw new SyntaxError(`${description} is not a JSON object`);
 }
 
-function parseJson(text: string, what: string): unknown {
+function parseJson(text: string, description: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new SyntaxError(`${what} is not JSON`);
+    throw new SyntaxError(`${description} is not JSON`);
   }
 }

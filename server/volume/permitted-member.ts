@@ -17,6 +17,6 @@ export function isSameMember(a: MemberIdentity, b: MemberIdentity): boolean {
 }
 
 /** The member that an owner file speaks of. */
-export function memberOf(owner: OwnerFile): MemberIdentity {
+export function ownerMember(owner: OwnerFile): MemberIdentity {
   return owner.state === "started" ? owner.member : permittedMember(owner.permit);
 }

@@ -7,24 +7,24 @@ import { StateMachine } from "../apply/state-machine.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../backend/buckets.ts";
 import { rowKey } from "../backend/revision.ts";
 import type { Store, StoreScan } from "../backend/store.ts";
-import { atOnce } from "../base/slices.ts";
+import { runToCompletion } from "../base/slices.ts";
 import type { Disk } from "../ports/disk.ts";
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
-import { databasePieces, layOutDatabase, type RowSlices } from "../snapshot/database-stream.ts";
+import { databaseChunks, layOutDatabase, type RowSlices } from "../snapshot/database-stream.ts";
 import { replaySegments } from "../wal/replay.ts";
 import { existingSegments, neededSegments, WalCollector } from "../wal/wal-contents.ts";
 import { checkDataFolder, DataFolderError, newestStoreFolder, type DataFolder } from "./data-folder.ts";
 import { inspectData } from "./data-survey.ts";
-import { judgePositions } from "./data-verdict.ts";
+import { checkLogPositions } from "./data-verdict.ts";
 import { loadStore } from "./load-store.ts";
-import { readStoreMark } from "./log-mark.ts";
+import { readStoreIdentity } from "./log-mark.ts";
 
 /** Read and written at a time. */
 const SLICE_BYTES = 256 * 1024;
 
 /** None of it changes which keys an entry writes. */
-const MACHINE = {
+const MACHINE_OPTIONS = {
   memberId: 0n,
   quotaBytes: 0,
   maxLearners: 1,
@@ -61,14 +61,14 @@ export async function readStoppedMember(options: StoppedMemberOptions): Promise<
   await checkDataFolder(disk, folder);
   const path = await newestStoreFolder(disk, folder);
   if (path === undefined) return undefined;
-  const owner = await readStoreMark(disk, path).catch(() => undefined);
+  const owner = await readStoreIdentity(disk, path).catch(() => undefined);
   await copyFiles(disk, path, scratch);
   const store = await options.openStore(scratch);
   try {
-    const machine = new StateMachine(MACHINE);
+    const machine = new StateMachine(MACHINE_OPTIONS);
     const state = await loadStore(store, machine);
     const logTrouble = await applyLog(options, { store, machine, state });
-    return { owner, logTrouble, database: () => databaseOf(store), close: () => store.close() };
+    return { owner, logTrouble, database: () => streamDatabase(store), close: () => store.close() };
   } catch (error) {
     await store.close();
     throw error;
@@ -85,8 +85,8 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<void> {
       const copy = await disk.open(join(to, name), "create");
       try {
         const size = await source.size();
-        for (let at = 0; at < size; at += SLICE_BYTES)
-          await copy.write([await source.read(at, SLICE_BYTES, buffer)], at);
+        for (let offset = 0; offset < size; offset += SLICE_BYTES)
+          await copy.write([await source.read(offset, SLICE_BYTES, buffer)], offset);
       } finally {
         await copy.close();
       }
@@ -96,18 +96,18 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<void> {
   }
 }
 
-interface Loaded {
+interface LoadedStore {
   readonly store: Store;
   readonly machine: StateMachine;
   readonly state: RecoveredState;
 }
 
 /** Says why it did not come to the end, if so. An entry may be the very thing that the member crashes on. */
-async function applyLog(options: StoppedMemberOptions, loaded: Loaded): Promise<string | undefined> {
+async function applyLog(options: StoppedMemberOptions, loaded: LoadedStore): Promise<string | undefined> {
   const { store, machine, state } = loaded;
   const flush = async (): Promise<void> => {
     const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
-    await store.write(atOnce(machine.seal(position)), { sync: false });
+    await store.write(runToCompletion(machine.seal(position)), { sync: false });
     machine.buffer.flushed();
   };
   const entries = await entriesAfter(options, state).catch(messageOf);
@@ -121,9 +121,9 @@ async function applyLog(options: StoppedMemberOptions, loaded: Loaded): Promise<
 }
 
 async function entriesAfter({ disk, folder }: StoppedMemberOptions, state: RecoveredState): Promise<readonly Entry[]> {
-  const found = await inspectData(disk, folder);
-  if (found.kind !== "resume" || !found.store) return [];
-  const position = judgePositions(found.log, found.store, state);
+  const verdict = await inspectData(disk, folder);
+  if (verdict.kind !== "resume" || !verdict.store) return [];
+  const position = checkLogPositions(verdict.log, verdict.store, state);
   if (position.kind === "refuse") throw new DataFolderError(position.reason);
   if (position.kind === "installed") return [];
   const segments = neededSegments(folder.wal, await existingSegments(disk, folder.wal), position.marker.index);
@@ -133,7 +133,7 @@ async function entriesAfter({ disk, folder }: StoppedMemberOptions, state: Recov
 }
 
 /** A change of members counts as an empty entry: whoever restores the database names the members anew. */
-async function applyEntry({ store, machine }: Loaded, entry: Entry): Promise<undefined> {
+async function applyEntry({ store, machine }: LoadedStore, entry: Entry): Promise<undefined> {
   const { type, data } = entry;
   const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
   const applying = machine.apply(entry, request, { nowMs: 0, isWaiting: false });
@@ -144,16 +144,16 @@ async function applyEntry({ store, machine }: Loaded, entry: Entry): Promise<und
   return undefined;
 }
 
-async function* databaseOf(store: Store): AsyncGenerator<Uint8Array> {
+async function* streamDatabase(store: Store): AsyncGenerator<Uint8Array> {
   const scan = store.scan(ALL_BUCKETS);
   try {
-    yield* databasePieces(await layOutDatabase(BUCKETS, rowsOf(scan)), BUCKETS, rowsOf(scan));
+    yield* databaseChunks(await layOutDatabase(BUCKETS, scanRows(scan)), BUCKETS, scanRows(scan));
   } finally {
     await scan.close();
   }
 }
 
-async function* rowsOf(scan: StoreScan): RowSlices {
+async function* scanRows(scan: StoreScan): RowSlices {
   scan.rewind();
   for (let rows = await scan.next(SLICE_BYTES); rows.length > 0; rows = await scan.next(SLICE_BYTES))
     yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));

@@ -16,59 +16,59 @@ import {
   prepareDataFolder,
   removeLeftovers,
   storeFolder,
-  syncNames,
+  syncDirectoryEntries,
   type DataFolder,
 } from "./data-folder.ts";
 import { inspectData } from "./data-survey.ts";
 import {
-  judgePositions,
+  checkLogPositions,
   type DataVerdict,
   type FoundLog,
   type FoundStore,
   type PositionVerdict,
 } from "./data-verdict.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
-import { begin, EMPTY_CONF_STATE, makeStore } from "./first-start.ts";
-import { checkForce, recordForce } from "./force-guard.ts";
+import { firstStart, EMPTY_CONF_STATE, makeStore } from "./first-start.ts";
+import { checkForceNewCluster, recordForceNewCluster } from "./force-guard.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { loadStore } from "./load-store.ts";
-import { newLogMark, readLogMark, writeLogMark, writeStoreMark, type LogMark } from "./log-mark.ts";
+import { newLogIdentity, readLogIdentity, writeLogIdentity, writeStoreIdentity, type LogIdentity } from "./log-mark.ts";
 import type { RecoveredLog } from "../ports/log.ts";
 import type { Recovered, RecoveredMember, RecoverOptions } from "./recovered.ts";
-import { RemovalMark } from "./removal-mark.ts";
+import { RemovalMarker } from "./removal-mark.ts";
 import type { Replica } from "./replica.ts";
 import { warnOfUnreadableNames } from "./warn-of-unreadable-names.ts";
 
 /** Takes up a member where its data dir left it, or begins a new one. Nothing is changed where log and store do not fit. */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
-  const { disk, folder, lock: take } = options;
+  const { disk, folder, lock: acquireLock } = options;
   if (!(await disk.exists(folder.root))) {
     // Its volume may be missing: then the log that is elsewhere has lost its store.
     await inspectData(disk, folder);
     await makeDurableFolder(disk, folder.root);
   }
-  const locks = [await take(folder.root)];
+  const locks = [await acquireLock(folder.root)];
   const release = async (): Promise<void> => {
     for (const lock of locks.toReversed()) await lock.release();
   };
   try {
     await checkDataFolder(disk, folder);
-    if (!(await walExists(disk, folder.wal)) || !(await readLogMark(disk, folder.wal))) {
+    if (!(await walExists(disk, folder.wal)) || !(await readLogIdentity(disk, folder.wal))) {
       // Nothing is made where a log is only missing, or somebody else's.
       await inspectData(disk, folder);
       await makeDurableFolder(disk, folder.wal);
     }
     // A log has a lock of its own: two data dirs may name the same --wal-dir, or one may be a copy of the other.
-    if (folder.wal !== folder.root) locks.push(await take(folder.wal));
+    if (folder.wal !== folder.root) locks.push(await acquireLock(folder.wal));
     const found = await inspectData(disk, folder);
     await prepareDataFolder(disk, folder);
-    const removalMark = await RemovalMark.read({ ...options, memberFolder: folder.member });
+    const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
     const resumed = found.kind === "resume" ? await restart(options, found) : undefined;
-    const member = resumed ?? (await begin(options));
+    const member = resumed ?? (await firstStart(options));
     // Another member, or a person's decision.
-    if (member.isFresh || options.forcesNewCluster) await removalMark.forget();
-    await recordForce(options);
-    return { ...member, removalMark, lock: { release } };
+    if (member.isFresh || options.forcesNewCluster) await removalMarker.clear();
+    await recordForceNewCluster(options);
+    return { ...member, removalMarker, lock: { release } };
   } catch (error) {
     await release();
     // What log or store hold cannot be read.
@@ -81,10 +81,12 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
 async function restart(options: RecoverOptions, found: Resumable): Promise<RecoveredMember | undefined> {
   const { disk, folder } = options;
   const { selfId, clusterId, hasBegun } = found.log.contents;
-  await syncNames(disk, folder);
-  const mark = found.log.mark ?? newLogMark(found.log.contents, options.random);
-  const place = found.store ?? { folder: storeFolder(folder, 0), mark: undefined, namedAfter: 0 };
-  const store = found.store ? await options.openStore(place.folder) : await makeStore(options, place.folder, mark);
+  await syncDirectoryEntries(disk, folder);
+  const logIdentity = found.log.identity ?? newLogIdentity(found.log.contents, options.random);
+  const storeInfo = found.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
+  const store = found.store
+    ? await options.openStore(storeInfo.folder)
+    : await makeStore(options, storeInfo.folder, logIdentity);
   try {
     const machine = new StateMachine({ ...options.machine, memberId: selfId });
     const state = await loadStore(store, machine);
@@ -94,7 +96,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
     }
     checkState(machine, folder);
     warnOfUnreadableNames(machine, options.logger);
-    const position = judgePositions(found.log, place, state);
+    const position = checkLogPositions(found.log, storeInfo, state);
     if (position.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${position.reason}`);
     if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
     const opened = await openLog(options, found.log, position, state);
@@ -104,14 +106,14 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
           selfId,
           logger: options.logger,
           members: machine.membership.members,
-          check: (others, kept) => checkForce({ clusterId, others, kept }, options),
+          check: (others, lastKeptEntry) => checkForceNewCluster({ clusterId, others, lastKeptEntry }, options),
         })
       : opened.log;
-    await removeLeftovers(disk, folder, place.folder);
-    await bindTogether(disk, folder, mark, { log: found.log, store: place });
+    await removeLeftovers(disk, folder, storeInfo.folder);
+    await updateMarkerFiles(disk, folder, logIdentity, { log: found.log, store: storeInfo });
     const confState = state.confState ?? EMPTY_CONF_STATE;
-    const replica: Replica = { machine, store, storeFolder: place.folder, confState };
-    return { selfId, clusterId, mark, replica, wal: opened.wal, log, peers: [], isFresh: false };
+    const replica: Replica = { machine, store, storeFolder: storeInfo.folder, confState };
+    return { selfId, clusterId, logIdentity, replica, wal: opened.wal, log, peers: [], isFresh: false };
   } catch (error) {
     await store.close();
     throw error;
@@ -179,15 +181,19 @@ async function openLog(
 }
 
 /** Log and store of an earlier release get their marks, now that they fit; a store learns where its log has moved to. */
-async function bindTogether(
+async function updateMarkerFiles(
   disk: Disk,
   folder: DataFolder,
-  mark: LogMark,
+  logIdentity: LogIdentity,
   { log, store }: { readonly log: FoundLog; readonly store: FoundStore },
 ): Promise<void> {
-  if (!log.mark) await writeLogMark(disk, folder.wal, mark);
-  if (store.mark?.walFolder === folder.wal) return;
-  await writeStoreMark(disk, store.folder, { ...mark, bornAt: store.mark?.bornAt ?? 0, walFolder: folder.wal });
+  if (!log.identity) await writeLogIdentity(disk, folder.wal, logIdentity);
+  if (store.identity?.walFolder === folder.wal) return;
+  await writeStoreIdentity(disk, store.folder, {
+    ...logIdentity,
+    bornAt: store.identity?.bornAt ?? 0,
+    walFolder: folder.wal,
+  });
 }
 
 /**

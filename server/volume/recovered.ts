@@ -7,11 +7,11 @@ import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
-import type { EarlyCallers, InitialCluster } from "./bootstrap.ts";
+import type { FindEarlyPeers, InitialCluster } from "./bootstrap.ts";
 import type { DataFolder } from "./data-folder.ts";
-import type { LogMark } from "./log-mark.ts";
+import type { LogIdentity } from "./log-mark.ts";
 import type { RecoveredLog } from "../ports/log.ts";
-import type { RemovalMark } from "./removal-mark.ts";
+import type { RemovalMarker } from "./removal-mark.ts";
 import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./same-urls.ts";
 
@@ -30,7 +30,7 @@ export interface RecoverOptions {
   readonly calls: PeerCalls;
   /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
   readonly sameUrls?: SameUrls | undefined;
-  readonly earlyPeers?: EarlyCallers | undefined;
+  readonly earlyPeers?: FindEarlyPeers | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lock: (folder: string) => Promise<DiskLock>;
@@ -42,7 +42,7 @@ export interface RecoveredMember {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   /** For the stores that replace this one. */
-  readonly mark: LogMark;
+  readonly logIdentity: LogIdentity;
   readonly replica: Replica;
   readonly wal: Wal;
   readonly log: RecoveredLog;
@@ -53,6 +53,6 @@ export interface RecoveredMember {
 
 /** A member as it starts: who it is, its state and its log. */
 export interface Recovered extends RecoveredMember {
-  readonly removalMark: RemovalMark;
+  readonly removalMarker: RemovalMarker;
   readonly lock: DiskLock;
 }

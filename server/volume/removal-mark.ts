@@ -7,13 +7,13 @@ import type { PastRemoval, RemovalDispute } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 
-const MARK = "removed.json";
+const REMOVED_FILE = "removed.json";
 /** Beside the mark, which a person may delete. */
-const REFUTED = "refuted.json";
+const REFUTED_FILE = "refuted.json";
 /** A cluster that has led this member for so long has it as a member. */
-const LED_MS = 60_000;
+const STABLE_LEADER_MS = 60_000;
 
-export interface RemovalMarkOptions {
+export interface RemovalMarkerOptions {
   readonly disk: Disk;
   /** `DATADIR/member`: a restore, or an empty data dir, begins without the mark. */
   readonly memberFolder: string;
@@ -27,37 +27,37 @@ export interface RemovalMarkOptions {
  * they remember, and go on with a second history under the same cluster id. What a start does that finds the mark is in
  * `consensus/election-hold`. Who was wrong is remembered too (`consensus/removal-claims`).
  */
-export class RemovalMark {
-  readonly #options: RemovalMarkOptions;
+export class RemovalMarker {
+  readonly #options: RemovalMarkerOptions;
   readonly #path: string;
-  #found: PastRemoval | undefined;
+  #pastRemoval: PastRemoval | undefined;
   #refuted: readonly NodeId[];
   /** There is a mark because of what was said to this process. */
-  #isInDoubt = false;
-  #left: Promise<void> | undefined;
-  #led: Timer | undefined;
+  #hasUnconfirmedReports = false;
+  #removalWrite: Promise<void> | undefined;
+  #stableLeaderTimer: Timer | undefined;
   /** One change of the files after the other. */
-  #changes: Promise<void> = Promise.resolve();
+  #pendingUpdates: Promise<void> = Promise.resolve();
 
   private constructor(
-    options: RemovalMarkOptions,
-    claimants: readonly NodeId[] | undefined,
+    options: RemovalMarkerOptions,
+    reporters: readonly NodeId[] | undefined,
     refuted: readonly NodeId[],
   ) {
     this.#options = options;
-    this.#path = join(options.memberFolder, MARK);
-    this.#found = claimants && { claimants, advice: this.advice };
+    this.#path = join(options.memberFolder, REMOVED_FILE);
+    this.#pastRemoval = reporters && { reporters, advice: this.advice };
     this.#refuted = refuted;
   }
 
-  static async read(options: RemovalMarkOptions): Promise<RemovalMark> {
-    const claimants = await readIds(options, MARK);
-    return new RemovalMark(options, claimants, (await readIds(options, REFUTED)) ?? []);
+  static async read(options: RemovalMarkerOptions): Promise<RemovalMarker> {
+    const reporters = await readIds(options, REMOVED_FILE);
+    return new RemovalMarker(options, reporters, (await readIds(options, REFUTED_FILE)) ?? []);
   }
 
   /** What the last process has left; undefined: no mark, or one that counts no more. */
-  get found(): PastRemoval | undefined {
-    return this.#found;
+  get pastRemoval(): PastRemoval | undefined {
+    return this.#pastRemoval;
   }
 
   /** Who has said it although the cluster worked with this member. */
@@ -76,68 +76,68 @@ export class RemovalMark {
   }
 
   /** The member ends, whoever else says so meanwhile. Durable once it resolves. */
-  leave(claimants: readonly NodeId[]): Promise<void> {
-    this.#led?.cancel();
-    this.#left ??= this.#changes.then(() => this.#write(MARK, claimants));
-    return this.#left;
+  recordRemoval(reporters: readonly NodeId[]): Promise<void> {
+    this.#stableLeaderTimer?.cancel();
+    this.#removalWrite ??= this.#pendingUpdates.then(() => this.#write(REMOVED_FILE, reporters));
+    return this.#removalWrite;
   }
 
   /** Nobody has decided yet whether the member ends, or it was decided that it does not. */
-  dispute({ doubted, refuted }: RemovalDispute): void {
-    if (this.#left) return;
-    this.#change(async () => {
-      if (String(refuted) !== String(this.#refuted)) await this.#write(REFUTED, refuted);
+  recordDispute({ unconfirmed, refuted }: RemovalDispute): void {
+    if (this.#removalWrite) return;
+    this.#enqueueUpdate(async () => {
+      if (String(refuted) !== String(this.#refuted)) await this.#write(REFUTED_FILE, refuted);
       this.#refuted = refuted;
       // The mark of an earlier process tells the same, and stays until a leader does.
-      if (this.#found) return;
-      if (doubted.length > 0) await this.#write(MARK, doubted);
-      else if (this.#isInDoubt) await this.#remove(MARK);
-      this.#isInDoubt = doubted.length > 0;
+      if (this.#pastRemoval) return;
+      if (unconfirmed.length > 0) await this.#write(REMOVED_FILE, unconfirmed);
+      else if (this.#hasUnconfirmedReports) await this.#remove(REMOVED_FILE);
+      this.#hasUnconfirmedReports = unconfirmed.length > 0;
     });
   }
 
   /** There is another leader, or none. */
   onLeader(leader: NodeId): void {
-    this.#led?.cancel();
-    if (!this.#found || this.#left || leader === NO_NODE) return;
-    this.#led = this.#options.clock.after(LED_MS, () => {
-      this.#change(() => this.#removeFound());
+    this.#stableLeaderTimer?.cancel();
+    if (!this.#pastRemoval || this.#removalWrite || leader === NO_NODE) return;
+    this.#stableLeaderTimer = this.#options.clock.after(STABLE_LEADER_MS, () => {
+      this.#enqueueUpdate(() => this.#clearPastRemoval());
     });
   }
 
   /** The data dir is another member's now, or a person has decided. */
-  async forget(): Promise<void> {
-    this.#change(async () => {
-      await this.#removeFound();
-      if (this.#refuted.length > 0) await this.#remove(REFUTED);
+  async clear(): Promise<void> {
+    this.#enqueueUpdate(async () => {
+      await this.#clearPastRemoval();
+      if (this.#refuted.length > 0) await this.#remove(REFUTED_FILE);
       this.#refuted = [];
     });
-    await this.#changes;
+    await this.#pendingUpdates;
   }
 
   async stop(): Promise<void> {
-    this.#led?.cancel();
-    await this.#changes;
+    this.#stableLeaderTimer?.cancel();
+    await this.#pendingUpdates;
   }
 
   /** If it fails, the next start knows what this one did, and asks once more. */
-  #change(change: () => Promise<void>): void {
-    this.#changes = this.#changes.then(change).catch((error: unknown) => {
+  #enqueueUpdate(update: () => Promise<void>): void {
+    this.#pendingUpdates = this.#pendingUpdates.then(update).catch((error: unknown) => {
       this.#options.logger.warn("failed to record the peers' reports of this member's removal", {
         error: messageOf(error),
       });
     });
   }
 
-  async #removeFound(): Promise<void> {
-    if (!this.#found) return;
-    this.#found = undefined;
-    await this.#remove(MARK);
+  async #clearPastRemoval(): Promise<void> {
+    if (!this.#pastRemoval) return;
+    this.#pastRemoval = undefined;
+    await this.#remove(REMOVED_FILE);
   }
 
-  #write(file: string, claimants: readonly NodeId[]): Promise<void> {
+  #write(file: string, reporters: readonly NodeId[]): Promise<void> {
     const { disk, memberFolder } = this.#options;
-    return writeDurableFile(disk, join(memberFolder, file), `${JSON.stringify({ claimants: claimants.map(hexId) })}\n`);
+    return writeDurableFile(disk, join(memberFolder, file), `${JSON.stringify({ claimants: reporters.map(hexId) })}\n`);
   }
 
   async #remove(file: string): Promise<void> {
@@ -149,7 +149,7 @@ export class RemovalMark {
 
 /** Undefined if there is no such file. In one that somebody has damaged is nobody. */
 async function readIds(
-  { disk, memberFolder }: RemovalMarkOptions,
+  { disk, memberFolder }: RemovalMarkerOptions,
   file: string,
 ): Promise<readonly NodeId[] | undefined> {
   const text = await readSmallFile(disk, join(memberFolder, file));

@@ -27,7 +27,7 @@ interface Journal {
 }
 
 /** Where a restore makes new data for a volume that has others. */
-export function freshFolder(root: string): string {
+export function newDataFolder(root: string): string {
   return join(root, REPLACEMENT.fresh);
 }
 
@@ -38,8 +38,8 @@ export async function replaceData(
   { keepsFormer }: Pick<Journal, "keepsFormer">,
 ): Promise<void> {
   // A member that serves removes what lies aside: as long as there is anything, what came after it has not served.
-  const isLastAside = await disk.exists(join(folder.root, REPLACEMENT.former));
-  await writeJournal(disk, folder, { phase: "Former", keepsFormer: keepsFormer && !isLastAside });
+  const hasFormerData = await disk.exists(join(folder.root, REPLACEMENT.former));
+  await writeJournal(disk, folder, { phase: "Former", keepsFormer: keepsFormer && !hasFormerData });
   await finishReplacement(disk, folder);
 }
 
@@ -47,9 +47,9 @@ export async function replaceData(
 export async function finishReplacement(disk: Disk, folder: DataFolder): Promise<boolean> {
   const journal = await readJournal(disk, folder);
   if (!journal) return false;
-  const fresh = freshFolder(folder.root);
+  const fresh = newDataFolder(folder.root);
   if (journal.phase === "Former") {
-    await clear(disk, folder, journal);
+    await clearOldData(disk, folder, journal);
     await writeJournal(disk, folder, { ...journal, phase: "Fresh" });
   }
   await moveAll(disk, fresh, folder.root);
@@ -72,7 +72,7 @@ export async function discardReplaced(disk: Disk, folder: DataFolder): Promise<b
   return found;
 }
 
-async function clear(disk: Disk, { root }: DataFolder, { keepsFormer }: Journal): Promise<void> {
+async function clearOldData(disk: Disk, { root }: DataFolder, { keepsFormer }: Journal): Promise<void> {
   const former = join(root, REPLACEMENT.former);
   if (keepsFormer) {
     await disk.makeFolder(former);

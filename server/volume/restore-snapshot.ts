@@ -14,13 +14,13 @@ import { BboltReader } from "../snapshot/bbolt-reader.ts";
 import { hasTrailer, readDatabase, trailerHashes, type SnapshotRow } from "../snapshot/snapshot-file.ts";
 import { SnapshotError } from "../snapshot/snapshot-error.ts";
 import { Wal } from "../wal/wal.ts";
-import { newClusterIdentity, type Identity, type InitialCluster } from "./bootstrap.ts";
+import { newClusterIdentity, type BootstrapState, type InitialCluster } from "./bootstrap.ts";
 import { prepareDataFolder, restoringFolder, storeFolder, type DataFolder } from "./data-folder.ts";
-import { isOfMembers, RestoredOrigin } from "./data-origin.ts";
+import { isMembershipBucket, OriginHasher } from "./data-origin.ts";
 import { importDatabase, positionRows } from "./import-database.ts";
 import { loadStore } from "./load-store.ts";
-import { newLogMark, writeLogMark, writeStoreMark } from "./log-mark.ts";
-import { inOurVersion } from "./version-rows.ts";
+import { newLogIdentity, writeLogIdentity, writeStoreIdentity } from "./log-mark.ts";
+import { downgradeVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "./wal-survey.ts";
 
 /**
@@ -155,13 +155,17 @@ async function build(options: RestoreTarget, source: RestoreSource): Promise<voi
     await prepareDataFolder(disk, building);
     await source.check();
     const identity = newClusterIdentity(options.cluster);
-    const origin = new RestoredOrigin(options.bumpRevision);
+    const origin = new OriginHasher(options.bumpRevision);
     const store = storeFolder(building, 0);
-    await makeStore(options, { ...source, rows: () => origin.through(source.rows()) }, store, identity);
-    const mark = newLogMark(identity, options.random, origin.origin());
-    await writeStoreMark(disk, store, { ...mark, bornAt: identity.entries.length, walFolder: resolve(folder.wal) });
+    await makeStore(options, { ...source, rows: () => origin.hashRows(source.rows()) }, store, identity);
+    const logIdentity = newLogIdentity(identity, options.random, origin.origin());
+    await writeStoreIdentity(disk, store, {
+      ...logIdentity,
+      bornAt: identity.entries.length,
+      walFolder: resolve(folder.wal),
+    });
     await makeWal(disk, wal, identity);
-    await writeLogMark(disk, wal, mark);
+    await writeLogIdentity(disk, wal, logIdentity);
     if (hasOwnWalFolder) {
       await disk.rename(wal, folder.wal);
       isWalInPlace = true;
@@ -185,35 +189,39 @@ async function makeStore(
   options: RestoreTarget,
   source: RestoreSource,
   path: string,
-  identity: Identity,
+  identity: BootstrapState,
 ): Promise<void> {
   const store = await options.openStore(path);
   try {
     let lastRevision = 0;
     await importDatabase(source.rows(), store, {
-      change: inOurVersion,
+      change: downgradeVersionRow,
       visit: ({ bucket, key }) => {
         if (bucket === "key") lastRevision = decodeRevision(key)?.main ?? lastRevision;
-        return !isOfMembers(bucket);
+        return !isMembershipBucket(bucket);
       },
       finish: () => [
         ...memberRows(identity),
-        ...positionRows(positionOf(identity)),
+        ...positionRows(initialPosition(identity)),
         ...(options.bumpRevision > 0 ? bumpRows(lastRevision + options.bumpRevision) : []),
       ],
     });
-    await checkLoads(store, identity, source.path);
+    await verifyStoreLoads(store, identity, source.path);
   } finally {
     await store.close();
   }
 }
 
-function positionOf(identity: Identity): { readonly index: Index; readonly term: Term; readonly confState: ConfState } {
-  return { index: identity.entries.length, term: identity.hardState.term, confState: confStateOf(identity) };
+function initialPosition(identity: BootstrapState): {
+  readonly index: Index;
+  readonly term: Term;
+  readonly confState: ConfState;
+} {
+  return { index: identity.entries.length, term: identity.hardState.term, confState: initialConfState(identity) };
 }
 
 /** What a member does at its start must not fail then: a file whose hash was not checked may hold anything. */
-async function checkLoads(store: Store, identity: Identity, file: string): Promise<void> {
+async function verifyStoreLoads(store: Store, identity: BootstrapState, file: string): Promise<void> {
   try {
     const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
     const machine = new StateMachine({ ...limits, memberId: identity.selfId, persistLeaseCheckpoints: false });
@@ -225,25 +233,25 @@ async function checkLoads(store: Store, identity: Identity, file: string): Promi
 }
 
 /** The log begins with the members; the marker says that all of it, and what came before, is in the store. */
-async function makeWal(disk: Disk, folder: string, identity: Identity): Promise<void> {
+async function makeWal(disk: Disk, folder: string, identity: BootstrapState): Promise<void> {
   const { entries, hardState } = identity;
   const wal = await Wal.create(disk, folder, { metadata: encodeWalMetadata(identity) });
   try {
     await wal.append({ entries, hardState, sync: true });
-    await wal.append({ entries: [], snapshot: positionOf(identity), sync: true });
+    await wal.append({ entries: [], snapshot: initialPosition(identity), sync: true });
   } finally {
     await wal.close();
   }
 }
 
-function memberRows({ peers }: Identity): readonly StoreOperation[] {
+function memberRows({ peers }: BootstrapState): readonly StoreOperation[] {
   return peers.map((member) => ({
     key: bucketKey("members", ascii(hexId(member.id))),
     value: new TextEncoder().encode(memberJson({ ...member, replaces: undefined })),
   }));
 }
 
-function confStateOf({ peers }: Identity): ConfState {
+function initialConfState({ peers }: BootstrapState): ConfState {
   return { voters: peers.map(({ id }) => id), learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 }
 
@@ -264,7 +272,7 @@ interface NewFolder {
 
 async function makeFolder(disk: Disk, path: string): Promise<NewFolder> {
   let topmost: string | undefined;
-  for (let at = path; !(await disk.exists(at)); at = dirname(at)) topmost = at;
+  for (let current = path; !(await disk.exists(current)); current = dirname(current)) topmost = current;
   await disk.makeFolder(path);
   return { path, topmost };
 }
@@ -272,9 +280,9 @@ async function makeFolder(disk: Disk, path: string): Promise<NewFolder> {
 /** Makes the names of the folders that were made durable. */
 async function syncUpwards(disk: Disk, { path, topmost }: NewFolder): Promise<void> {
   if (topmost === undefined) return;
-  for (let at = path; ; at = dirname(at)) {
-    await disk.syncFolder(dirname(at));
-    if (at === topmost) return;
+  for (let current = path; ; current = dirname(current)) {
+    await disk.syncFolder(dirname(current));
+    if (current === topmost) return;
   }
 }
 

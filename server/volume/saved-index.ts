@@ -24,18 +24,18 @@ export interface SavedIndexHead {
 
 const HEAD = ascii("savedIndex");
 /** After the names of all other rows of ours. */
-const PAGES = "~".charCodeAt(0);
+const PAGE_PREFIX = "~".charCodeAt(0);
 
 /** Our own rows without the pages. */
-export const OWN_ROWS: StoreRange = {
+export const PRIVATE_ROWS: StoreRange = {
   from: bucketKey(PRIVATE, Uint8Array.of()),
-  to: bucketKey(PRIVATE, Uint8Array.of(PAGES)),
+  to: bucketKey(PRIVATE, Uint8Array.of(PAGE_PREFIX)),
 };
 
 export function pageKey(place: 0 | 1, page: number): Uint8Array {
   const key = new Uint8Array(6);
   // Each format has its own places: a release that cannot read the head must not write over the pages that it names.
-  key.set([PAGES, 2 * (FORMAT - 1) + place]);
+  key.set([PAGE_PREFIX, 2 * (FORMAT - 1) + place]);
   new DataView(key.buffer).setUint32(2, page);
   return bucketKey(PRIVATE, key);
 }
@@ -47,10 +47,10 @@ export function pageRange({ place, pages }: SavedIndexHead): StoreRange {
 /** Undefined if none was saved, or by a release that saved it in another way. */
 export async function readSavedIndexHead(store: Store): Promise<SavedIndexHead | undefined> {
   const [row] = await store.getMany([bucketKey(PRIVATE, HEAD)]);
-  return headIn(row);
+  return parseHead(row);
 }
 
-function headIn(row: Uint8Array | undefined): SavedIndexHead | undefined {
+function parseHead(row: Uint8Array | undefined): SavedIndexHead | undefined {
   if (!row) return undefined;
   const { format, ...head } = JSON.parse(Buffer.from(row).toString()) as SavedIndexHead & { readonly format: number };
   return format === FORMAT ? head : undefined;
@@ -64,9 +64,9 @@ export async function usableSavedIndex(store: Store): Promise<SavedIndexHead | u
   const compactions = [META.scheduledCompactRevision, META.finishedCompactRevision];
   const rows = [bucketKey(PRIVATE, HEAD), ...compactions.map((name) => bucketKey("meta", name))];
   const [saved, ...compacted] = await store.getMany(rows);
-  const head = headIn(saved);
-  const isOvertaken = compacted.some((row) => head && row && must(decodeRevision(row)).main > head.revision);
-  return isOvertaken ? undefined : head;
+  const head = parseHead(saved);
+  const isOutdated = compacted.some((row) => head && row && must(decodeRevision(row)).main > head.revision);
+  return isOutdated ? undefined : head;
 }
 
 export function headRow(head: SavedIndexHead): StoreOperation {

@@ -4,7 +4,7 @@ import { walExists } from "../wal/wal.ts";
 import { dataFolder, restoringFolder, type DataFolder } from "./data-folder.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "./owner-file.ts";
-import { freshFolder } from "./replacement.ts";
+import { newDataFolder } from "./replacement.ts";
 import { parseRestoredMarker, type RestoredMarker } from "./restored-marker.ts";
 import type { VolumeContents, VolumeFile } from "./volume.ts";
 
@@ -18,16 +18,16 @@ export async function readVolume(disk: Disk, folder: DataFolder): Promise<Volume
   return {
     owner: await readFile(disk, join(folder.root, OWNER_FILE), parseOwnerFile),
     restored: await readFile(disk, join(folder.root, RESTORED_FILE), parseRestoredMarker),
-    data: await dataIn(disk, folder),
+    data: await detectData(disk, folder),
     ...(prepared && { prepared }),
   };
 }
 
 /** What a restore in place has made beside the data; undefined as long as it is not complete. */
 async function readPrepared(disk: Disk, { root }: DataFolder): Promise<RestoredMarker | undefined> {
-  const fresh = dataFolder(freshFolder(root), undefined);
+  const fresh = dataFolder(newDataFolder(root), undefined);
   const marker = await readFile(disk, join(fresh.root, RESTORED_FILE), parseRestoredMarker);
-  return marker.kind === "present" && (await dataIn(disk, fresh)) === "whole" ? marker.content : undefined;
+  return marker.kind === "present" && (await detectData(disk, fresh)) === "whole" ? marker.content : undefined;
 }
 
 /** Puts the owner file in place as a whole: after a crash it is the old one or the new one, and the new one stays. */
@@ -57,7 +57,7 @@ async function readFile<T>(disk: Disk, path: string, parse: (text: string) => T)
   }
 }
 
-async function dataIn(disk: Disk, folder: DataFolder): Promise<VolumeContents["data"]> {
+async function detectData(disk: Disk, folder: DataFolder): Promise<VolumeContents["data"]> {
   if (await walExists(disk, folder.wal)) return "whole";
   if (!(await disk.exists(folder.member))) return "none";
   return (await disk.list(folder.member)).length > 0 ? "partial" : "none";

@@ -40,9 +40,9 @@ export type VolumeVerdict =
  * Decides what becomes of a volume when a pod finds it. Whatever is not certain waits for the operator: a member that
  * waits costs availability, one that starts twice or under an old id costs data.
  */
-export function judgeVolume(pod: Pod, contents: VolumeContents): VolumeVerdict {
+export function decideVolumeAction(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { owner, data } = contents;
-  if (isPrepared(pod, contents)) {
+  if (hasPreparedRestore(pod, contents)) {
     const backup = contents.prepared?.backup ?? "";
     return wait("Empty", `waiting for a Restore permit to replace the volume's data with data from ${backup}`);
   }
@@ -50,12 +50,12 @@ export function judgeVolume(pod: Pod, contents: VolumeContents): VolumeVerdict {
     case "unreadable":
       return foreign(`owner.json cannot be read (${owner.reason}), so the volume's owner is unknown`);
     case "absent":
-      return judgeUnowned(pod, contents);
+      return decideUnowned(pod, contents);
     case "present": {
       const file = owner.content;
-      const other = otherOwner(pod, file);
-      if (other !== undefined) return foreign(other);
-      if (file.state === "granted") return judgeGranted(pod, file, contents);
+      const mismatch = ownerMismatch(pod, file);
+      if (mismatch !== undefined) return foreign(mismatch);
+      if (file.state === "granted") return decideGranted(pod, file, contents);
       if (data === "whole") return { kind: "serve", owner: file };
       const { selfId, clusterId } = file.member;
       return wait(
@@ -73,9 +73,9 @@ export function isRestored(pod: Pod, { restored, data }: VolumeContents): boolea
 }
 
 /** Whether a restore in place has made data for this pod's cluster, which has none in the volume yet. */
-export function isPrepared(pod: Pod, { owner, prepared }: VolumeContents): boolean {
-  const isOwners = owner.kind === "present" && owner.content.permit.clusterUid === pod.clusterUid;
-  return prepared?.clusterUid === pod.clusterUid && !isOwners;
+export function hasPreparedRestore(pod: Pod, { owner, prepared }: VolumeContents): boolean {
+  const isOwnedByCluster = owner.kind === "present" && owner.content.permit.clusterUid === pod.clusterUid;
+  return prepared?.clusterUid === pod.clusterUid && !isOwnedByCluster;
 }
 
 /**
@@ -84,14 +84,14 @@ export function isPrepared(pod: Pod, { owner, prepared }: VolumeContents): boole
  */
 export function adoptableOwner(pod: Pod, contents: VolumeContents): OwnerFile | undefined {
   const { owner } = contents;
-  if (owner.kind !== "present" || isPrepared(pod, contents)) return undefined;
+  if (owner.kind !== "present" || hasPreparedRestore(pod, contents)) return undefined;
   const { content } = owner;
   const { clusterUid, podName, mode } = content.permit;
-  const isOthers = clusterUid !== pod.clusterUid && podName === pod.podName;
-  return isOthers && (content.state === "started" || mode === "Join") ? content : undefined;
+  const isFromOtherCluster = clusterUid !== pod.clusterUid && podName === pod.podName;
+  return isFromOtherCluster && (content.state === "started" || mode === "Join") ? content : undefined;
 }
 
-function judgeGranted(pod: Pod, owner: GrantedOwner, contents: VolumeContents): VolumeVerdict {
+function decideGranted(pod: Pod, owner: GrantedOwner, contents: VolumeContents): VolumeVerdict {
   const { podUid, mode } = owner.permit;
   if (mode === "Restore" && !isRestored(pod, contents)) {
     return wait("Granted", "a Restore permit was issued, but the restored data is missing; waiting for another permit");
@@ -104,7 +104,7 @@ function judgeGranted(pod: Pod, owner: GrantedOwner, contents: VolumeContents): 
   );
 }
 
-function judgeUnowned(pod: Pod, contents: VolumeContents): VolumeVerdict {
+function decideUnowned(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { restored, data } = contents;
   if (restored.kind === "unreadable") return foreign(`restored.json cannot be read (${restored.reason})`);
   if (restored.kind === "absent") {
@@ -126,7 +126,7 @@ function judgeUnowned(pod: Pod, contents: VolumeContents): VolumeVerdict {
   }
 }
 
-function otherOwner(pod: Pod, { permit }: OwnerFile): string | undefined {
+function ownerMismatch(pod: Pod, { permit }: OwnerFile): string | undefined {
   if (permit.clusterUid === pod.clusterUid && permit.podName === pod.podName) return undefined;
   return (
     `the volume belongs to pod ${permit.podName} of cluster ${permit.clusterUid}, but this is pod ` +

@@ -18,63 +18,63 @@ export interface EntryVisitor {
 export class CommittedEntries {
   readonly #visitor: EntryVisitor;
   /** Consecutive; they follow what has been handed on. */
-  #held: Entry[] = [];
-  #handedOn: Index;
+  #pending: Entry[] = [];
+  #deliveredIndex: Index;
   #commit: Index = 0;
 
   /** Entries up to `after` are taken as known. */
   constructor(visitor: EntryVisitor, after: Index = 0) {
     this.#visitor = visitor;
-    this.#handedOn = after;
+    this.#deliveredIndex = after;
   }
 
   readonly visit = (item: WalItem): void => {
-    if (item.kind === "entry") this.#hold(item.entry);
+    if (item.kind === "entry") this.#addPending(item.entry);
     else if (item.kind === "hard-state") this.#commitTo(item.hardState.commit);
     else if (item.kind === "snapshot") this.#skipTo(item.snapshot.index);
   };
 
   /** The last index that was handed on or skipped. */
-  get handedOn(): Index {
-    return this.#handedOn;
+  get deliveredIndex(): Index {
+    return this.#deliveredIndex;
   }
 
   /** Written and not known to be committed. */
   get uncommitted(): readonly Entry[] {
-    return this.#held;
+    return this.#pending;
   }
 
   /** Once all has been read: the indexes that were committed but not found; undefined if there is none. */
   finish(): { readonly from: Index; readonly to: Index } | undefined {
     this.#commitTo(this.#commit);
-    return this.#commit > this.#handedOn ? { from: this.#handedOn + 1, to: this.#commit } : undefined;
+    return this.#commit > this.#deliveredIndex ? { from: this.#deliveredIndex + 1, to: this.#commit } : undefined;
   }
 
-  #hold(entry: Entry): void {
-    if (entry.index <= this.#handedOn) return;
-    const place = entry.index - this.#handedOn - 1;
-    if (place < this.#held.length) this.#held.length = place;
+  #addPending(entry: Entry): void {
+    if (entry.index <= this.#deliveredIndex) return;
+    const position = entry.index - this.#deliveredIndex - 1;
+    if (position < this.#pending.length) this.#pending.length = position;
     // A log whose first segments were released begins later.
-    else if (place > this.#held.length) this.#skipTo(entry.index - 1);
-    this.#held.push({ ...entry, data: entry.data?.slice() });
+    else if (position > this.#pending.length) this.#skipTo(entry.index - 1);
+    this.#pending.push({ ...entry, data: entry.data?.slice() });
   }
 
   #commitTo(commit: Index): void {
     this.#commit = Math.max(this.#commit, commit);
-    const count = Math.min(this.#commit - this.#handedOn, this.#held.length);
+    const count = Math.min(this.#commit - this.#deliveredIndex, this.#pending.length);
     if (count <= 0) return;
-    for (const entry of this.#held.splice(0, count)) {
+    for (const entry of this.#pending.splice(0, count)) {
       this.#visitor.entry(entry);
-      this.#handedOn = entry.index;
+      this.#deliveredIndex = entry.index;
     }
   }
 
   /** A snapshot that goes beyond what the log holds stands for all up to its index. */
   #skipTo(index: Index): void {
-    const last = this.#held.at(-1)?.index ?? this.#handedOn;
+    const last = this.#pending.at(-1)?.index ?? this.#deliveredIndex;
     if (index <= last) return;
-    this.#visitor.gap(this.#handedOn + 1, index);
-    this.#held = [];
-    this.#handedOn = index;
+    this.#visitor.gap(this.#deliveredIndex + 1, index);
+    this.#pending = [];
+    this.#deliveredIndex = index;
   }
 }

@@ -15,7 +15,7 @@ import { varintSize, WireReader, WireWriter } from "../proto/wire.ts";
 export const RecordType = { Metadata: 1, Entry: 2, State: 3, Crc: 4, Snapshot: 5 } as const;
 
 /** Bytes of a frame before the record. */
-export const FRAME_HEAD_BYTES = 8;
+export const FRAME_HEADER_BYTES = 8;
 
 /** The marker that a snapshot at this place in the log is on disk; only the very first one has no ConfState. */
 export interface WalSnapshot {
@@ -32,15 +32,15 @@ export interface WalRecord {
 }
 
 /** Tag and one-byte type, tag and longest CRC, tag of the data: what precedes the length of the data at most. */
-const RECORD_HEAD_BYTES = 2 + 1 + 5 + 1;
+const RECORD_HEADER_BYTES = 2 + 1 + 5 + 1;
 const NO_DATA = new Uint8Array();
 /** A buffer that one large batch has grown beyond this is not kept. */
-const KEPT_BUFFER_BYTES = 4 * 1024 * 1024;
-const FIRST_BUFFER_BYTES = 64 * 1024;
+const MAX_RETAINED_BUFFER_BYTES = 4 * 1024 * 1024;
+const INITIAL_BUFFER_BYTES = 64 * 1024;
 
 /** Gathers the frames of one batch in one buffer that it reuses, and carries the CRC chain from batch to batch. */
 export class RecordWriter {
-  #writer = new WireWriter(new Uint8Array(FIRST_BUFFER_BYTES));
+  #writer = new WireWriter(new Uint8Array(INITIAL_BUFFER_BYTES));
   #length = 0;
   #crc: number;
 
@@ -66,64 +66,64 @@ export class RecordWriter {
   /** Begins the next batch. */
   clear(): void {
     this.#length = 0;
-    if (this.#writer.buffer.length > KEPT_BUFFER_BYTES)
-      this.#writer = new WireWriter(new Uint8Array(FIRST_BUFFER_BYTES));
+    if (this.#writer.buffer.length > MAX_RETAINED_BUFFER_BYTES)
+      this.#writer = new WireWriter(new Uint8Array(INITIAL_BUFFER_BYTES));
   }
 
   entry(entry: Entry): void {
     const size = entrySize(entry);
     writeEntry(this.#beginData(size), entry);
-    this.#end(RecordType.Entry, size);
+    this.#finishRecord(RecordType.Entry, size);
   }
 
   hardState(state: HardState): void {
-    this.#data(RecordType.State, encodeHardState(state));
+    this.#writeRecord(RecordType.State, encodeHardState(state));
   }
 
   metadata(metadata: Uint8Array): void {
-    this.#data(RecordType.Metadata, metadata);
+    this.#writeRecord(RecordType.Metadata, metadata);
   }
 
   snapshot(snapshot: WalSnapshot): void {
-    this.#data(RecordType.Snapshot, encodeWalSnapshot(snapshot));
+    this.#writeRecord(RecordType.Snapshot, encodeWalSnapshot(snapshot));
   }
 
   /** Opens a segment: from here on the chain continues what the segment before has ended with. */
-  chain(): void {
-    this.#reserve(FRAME_HEAD_BYTES + RECORD_HEAD_BYTES + 7);
-    this.#writer.position = this.#length + FRAME_HEAD_BYTES;
-    this.#head(RecordType.Crc);
-    this.#frame();
+  crcRecord(): void {
+    this.#reserve(FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + 7);
+    this.#writer.position = this.#length + FRAME_HEADER_BYTES;
+    this.#writeHeader(RecordType.Crc);
+    this.#finishFrame();
   }
 
-  #data(type: number, data: Uint8Array): void {
+  #writeRecord(type: number, data: Uint8Array): void {
     this.#beginData(data.length).raw(data);
-    this.#end(type, data.length);
+    this.#finishRecord(type, data.length);
   }
 
   /** Places the writer where the data belongs if the CRC takes its usual 5 bytes. */
   #beginData(size: number): WireWriter {
-    const head = FRAME_HEAD_BYTES + RECORD_HEAD_BYTES + varintSize(size);
-    this.#reserve(head + size + 7);
-    this.#writer.position = this.#length + head;
+    const headerBytes = FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + varintSize(size);
+    this.#reserve(headerBytes + size + 7);
+    this.#writer.position = this.#length + headerBytes;
     return this.#writer;
   }
 
-  #end(type: number, size: number): void {
+  #finishRecord(type: number, size: number): void {
     const writer = this.#writer;
-    const start = this.#length + FRAME_HEAD_BYTES + RECORD_HEAD_BYTES + varintSize(size);
+    const start = this.#length + FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + varintSize(size);
     this.#crc = crc32c(writer.buffer, this.#crc, start, start + size);
     const shift = 5 - varintSize(this.#crc);
     if (shift > 0) writer.buffer.copyWithin(start - shift, start, start + size);
-    writer.position = this.#length + FRAME_HEAD_BYTES;
-    this.#head(type);
+    writer.position = this.#length + FRAME_HEADER_BYTES;
+    this.#writeHeader(type);
     writer.byte(0x1a);
     writer.varint(size);
     writer.position += size;
-    this.#frame();
+    this.#finishFrame();
   }
 
-  #head(type: number): void {
+  #writeHeader(type: number): void {
     this.#writer.byte(0x08);
     this.#writer.byte(type);
     this.#writer.byte(0x10);
@@ -131,14 +131,14 @@ export class RecordWriter {
   }
 
   /** Pads the record that ends at the writer's position and puts its length in front. */
-  #frame(): void {
+  #finishFrame(): void {
     const { buffer, position } = this.#writer;
-    const recordBytes = position - this.#length - FRAME_HEAD_BYTES;
+    const recordBytes = position - this.#length - FRAME_HEADER_BYTES;
     const padBytes = -recordBytes & 7;
-    const at = this.#length;
+    const frameStart = this.#length;
     // 64 bits, little-endian: the length in the lower half, the padding in the last byte.
-    for (let i = 0; i < 7; i++) buffer[at + i] = i < 4 ? recordBytes >>> (8 * i) : 0;
-    buffer[at + 7] = padBytes === 0 ? 0 : 0x80 | padBytes;
+    for (let i = 0; i < 7; i++) buffer[frameStart + i] = i < 4 ? recordBytes >>> (8 * i) : 0;
+    buffer[frameStart + 7] = padBytes === 0 ? 0 : 0x80 | padBytes;
     for (let i = 0; i < padBytes; i++) buffer[position + i] = 0;
     this.#length = position + padBytes;
   }

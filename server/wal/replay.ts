@@ -3,7 +3,7 @@ import { isZero } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { Disk, DiskFile } from "../ports/disk.ts";
 import { WireError } from "../proto/wire-error.ts";
-import { decodeRecord, FRAME_HEAD_BYTES, frameSize, RecordType, type WalRecord } from "./record.ts";
+import { decodeRecord, FRAME_HEADER_BYTES, frameSize, RecordType, type WalRecord } from "./record.ts";
 import type { SegmentName } from "./segment-name.ts";
 import { WalError } from "./wal-error.ts";
 
@@ -39,7 +39,7 @@ export async function replaySegments(
 ): Promise<LogEnd> {
   let end: SegmentEnd = { crc: 0, offset: 0, isTorn: false };
   for (const [i, segment] of segments.entries()) {
-    if (end.isEnough) break;
+    if (end.isStopped) break;
     const file = await disk.open(join(folder, segment.file), "read");
     try {
       end = await replaySegment(file, { isLast: i === segments.length - 1, crc: end.crc }, visit);
@@ -52,20 +52,24 @@ export async function replaySegments(
 
 /** How a segment ends, or where its reading was ended. */
 interface SegmentEnd extends LogEnd {
-  readonly isEnough?: boolean;
+  readonly isStopped?: boolean;
 }
 
-interface Place {
+interface SegmentContext {
   readonly isLast: boolean;
   readonly crc: number;
 }
 
-async function replaySegment(file: DiskFile, place: Place, visit: RecordVisitor): Promise<SegmentEnd> {
-  const window = new Window(file, await file.size());
-  let crc = place.crc;
+async function replaySegment(
+  file: DiskFile,
+  segmentContext: SegmentContext,
+  visit: RecordVisitor,
+): Promise<SegmentEnd> {
+  const window = new ReadWindow(file, await file.size());
+  let crc = segmentContext.crc;
   let offset = 0;
   for (;;) {
-    const frame = readFrame(window, offset, place.isLast);
+    const frame = readFrame(window, offset, segmentContext.isLast);
     if (typeof frame === "number") {
       await window.moveTo(offset, frame);
       continue;
@@ -73,13 +77,13 @@ async function replaySegment(file: DiskFile, place: Place, visit: RecordVisitor)
     if (frame === "end" || frame === "torn") return { crc, offset, isTorn: frame === "torn" };
     const record = checkRecord(frame, crc);
     if (record === undefined) {
-      if (place.isLast && isTorn(frame)) return { crc, offset, isTorn: true };
+      if (segmentContext.isLast && isTorn(frame)) return { crc, offset, isTorn: true };
       throw new WalError("a record does not match its checksum", file.path, offset);
     }
     crc = record.crc;
-    const isEnough = record.type !== RecordType.Crc && visit(record, file.path, offset) === "enough";
+    const isStopped = record.type !== RecordType.Crc && visit(record, file.path, offset) === "enough";
     offset = frame.end;
-    if (isEnough) return { crc, offset, isTorn: false, isEnough };
+    if (isStopped) return { crc, offset, isTorn: false, isStopped };
   }
 }
 
@@ -94,22 +98,22 @@ interface Frame {
 }
 
 /** The frame at the offset, how the log ends there, or how many bytes from there on the window has to hold first. */
-function readFrame(window: Window, offset: number, isLast: boolean): Frame | "end" | "torn" | number {
+function readFrame(window: ReadWindow, offset: number, isLast: boolean): Frame | "end" | "torn" | number {
   if (offset >= window.size) return "end";
-  const left = window.size - offset;
-  const torn = (): "torn" => {
+  const remainingBytes = window.size - offset;
+  const reportTruncation = (): "torn" => {
     if (isLast) return "torn";
     throw new WalError("a record is truncated", window.path, offset);
   };
-  if (left < FRAME_HEAD_BYTES) return torn();
+  if (remainingBytes < FRAME_HEADER_BYTES) return reportTruncation();
   const at = offset - window.start;
-  if (at + FRAME_HEAD_BYTES > window.bytes.length) return FRAME_HEAD_BYTES;
+  if (at + FRAME_HEADER_BYTES > window.bytes.length) return FRAME_HEADER_BYTES;
   const { recordBytes, padBytes } = frameSize(window.bytes, at);
   if (recordBytes === 0 && padBytes === 0) return "end";
-  const total = FRAME_HEAD_BYTES + recordBytes + padBytes;
-  if (total > left) return torn();
+  const total = FRAME_HEADER_BYTES + recordBytes + padBytes;
+  if (total > remainingBytes) return reportTruncation();
   if (at + total > window.bytes.length) return total;
-  const from = at + FRAME_HEAD_BYTES;
+  const from = at + FRAME_HEADER_BYTES;
   return { bytes: window.bytes, from, to: from + recordBytes, padBytes, offset, end: offset + total };
 }
 
@@ -134,18 +138,18 @@ function tryDecode(bytes: Uint8Array, from: number, to: number): WalRecord | und
 /** Whether a sector, or what the frame has of it, was never written. */
 function isTorn({ bytes, from, to, padBytes, offset }: Frame): boolean {
   const end = to + padBytes;
-  let inFile = offset + FRAME_HEAD_BYTES;
+  let fileOffset = offset + FRAME_HEADER_BYTES;
   for (let start = from; start < end;) {
-    const length = Math.min(SECTOR_BYTES - (inFile % SECTOR_BYTES), end - start);
+    const length = Math.min(SECTOR_BYTES - (fileOffset % SECTOR_BYTES), end - start);
     if (isZero(bytes, start, start + length)) return true;
     start += length;
-    inFile += length;
+    fileOffset += length;
   }
   return false;
 }
 
 /** The part of a file that is in memory. */
-class Window {
+class ReadWindow {
   readonly size: number;
   readonly #file: DiskFile;
   start = 0;
@@ -162,8 +166,8 @@ class Window {
 
   /** Makes [offset, offset + length) present. The file must reach that far. */
   async moveTo(offset: number, length: number): Promise<void> {
-    const wanted = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
-    this.bytes = new Uint8Array(await this.#file.read(offset, wanted));
+    const readBytes = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
+    this.bytes = new Uint8Array(await this.#file.read(offset, readBytes));
     this.start = offset;
     if (this.bytes.length < length) throw new WalError("the file was truncated during reading", this.path, offset);
   }

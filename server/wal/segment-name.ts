@@ -19,7 +19,7 @@ function hex(value: number): string {
 }
 
 /** The segments among the files of a folder, oldest first; other files are left out. */
-export function segmentsAmong(files: readonly string[]): SegmentName[] {
+export function parseSegmentNames(files: readonly string[]): SegmentName[] {
   return files
     .map((file) => PATTERN.exec(file))
     .filter((match) => match !== null)

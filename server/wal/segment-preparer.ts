@@ -21,7 +21,7 @@ export class SegmentPreparer {
   /** Begins in the background, unless it has begun. */
   start(): void {
     if (this.#next) return;
-    this.#next = this.#reserve();
+    this.#next = this.#preallocate();
     // A failure counts once the segment is needed.
     this.#next.catch(() => {});
   }
@@ -31,7 +31,7 @@ export class SegmentPreparer {
     const next = this.#next;
     this.#next = undefined;
     const reserved = await next;
-    return { file: reserved ?? (await this.#make(false)), path: this.#path, isReserved: reserved !== undefined };
+    return { file: reserved ?? (await this.#createFile(false)), path: this.#path, isReserved: reserved !== undefined };
   }
 
   /** Removes what was prepared, also by an earlier process. */
@@ -43,9 +43,9 @@ export class SegmentPreparer {
   }
 
   /** Without room for all of it nothing is taken: the log and the store need what is left, and there may be more soon. */
-  async #reserve(): Promise<DiskFile | undefined> {
+  async #preallocate(): Promise<DiskFile | undefined> {
     try {
-      return await this.#make(true);
+      return await this.#createFile(true);
     } catch (error) {
       if (!(error instanceof DiskError && error.isFull)) throw error;
       await this.#disk.remove(this.#path);
@@ -53,7 +53,7 @@ export class SegmentPreparer {
     }
   }
 
-  async #make(isReserved: boolean): Promise<DiskFile> {
+  async #createFile(isReserved: boolean): Promise<DiskFile> {
     const file = await this.#disk.open(this.#path, "write");
     try {
       await file.truncate(0);

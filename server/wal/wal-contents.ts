@@ -7,7 +7,7 @@ import type { Entry, HardState } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { decodeWalSnapshot, RecordType, type WalRecord, type WalSnapshot } from "./record.ts";
 import { type LogEnd, replaySegments } from "./replay.ts";
-import { type SegmentName, segmentsAmong, segmentsFrom } from "./segment-name.ts";
+import { type SegmentName, parseSegmentNames, segmentsFrom } from "./segment-name.ts";
 import { WalError } from "./wal-error.ts";
 
 /** What a record says, decoded. */
@@ -39,13 +39,13 @@ export interface WalContents {
  * A visitor that answers "enough" gets no more.
  */
 export async function readWal(disk: Disk, folder: string, visit: (item: WalItem) => unknown): Promise<LogEnd> {
-  const segments = withoutGap(folder, await existingSegments(disk, folder));
+  const segments = requireConsecutive(folder, await existingSegments(disk, folder));
   return replaySegments(disk, folder, segments, (record, file, offset) => visit(decodeItem(record, file, offset)));
 }
 
 /** All segments of the folder, oldest first; a WalError if there is none. */
 export async function existingSegments(disk: Disk, folder: string): Promise<readonly SegmentName[]> {
-  const segments = segmentsAmong(await disk.list(folder));
+  const segments = parseSegmentNames(await disk.list(folder));
   if (segments.length === 0) throw new WalError("no segment found", folder);
   return segments;
 }
@@ -54,10 +54,10 @@ export async function existingSegments(disk: Disk, folder: string): Promise<read
 export function neededSegments(folder: string, segments: readonly SegmentName[], from: Index): readonly SegmentName[] {
   const needed = segmentsFrom(segments, from);
   if (needed === undefined) throw new WalError(`no segment covers index ${from}`, folder);
-  return withoutGap(folder, needed);
+  return requireConsecutive(folder, needed);
 }
 
-function withoutGap(folder: string, segments: readonly SegmentName[]): readonly SegmentName[] {
+function requireConsecutive(folder: string, segments: readonly SegmentName[]): readonly SegmentName[] {
   const first = segments[0]?.sequence ?? 0;
   for (const [i, segment] of segments.entries())
     if (segment.sequence !== first + i) throw new WalError(`segment ${first + i} is missing`, folder);
@@ -121,13 +121,13 @@ export class WalCollector {
         this.#hardState = item.hardState;
         return;
       case "snapshot":
-        return this.#takeSnapshot(item.snapshot, file, offset);
+        return this.#addSnapshot(item.snapshot, file, offset);
       case "entry":
-        return this.#takeEntry(item.entry, file, offset);
+        return this.#addEntry(item.entry, file, offset);
     }
   };
 
-  #takeSnapshot(snapshot: WalSnapshot, file: string, offset: number): void {
+  #addSnapshot(snapshot: WalSnapshot, file: string, offset: number): void {
     this.#snapshots.push(snapshot);
     this.lastIndex = Math.max(this.lastIndex, snapshot.index);
     if (snapshot.index !== this.#from.index) return;
@@ -140,12 +140,12 @@ export class WalCollector {
     this.#isMarkerFound = true;
   }
 
-  #takeEntry(entry: Entry, file: string, offset: number): void {
+  #addEntry(entry: Entry, file: string, offset: number): void {
     this.lastIndex = entry.index;
-    const place = entry.index - this.#from.index - 1;
-    if (place < 0) return;
-    if (place > this.#entries.length) throw new WalError(`entry ${entry.index} follows a gap`, file, offset);
-    this.#entries.length = place;
+    const position = entry.index - this.#from.index - 1;
+    if (position < 0) return;
+    if (position > this.#entries.length) throw new WalError(`entry ${entry.index} follows a gap`, file, offset);
+    this.#entries.length = position;
     this.#entries.push(entry);
   }
 

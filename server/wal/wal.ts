@@ -6,7 +6,7 @@ import type { Disk, DiskFile } from "../ports/disk.ts";
 import type { Entry, HardState } from "../proto/raft-message.ts";
 import { RecordWriter, type WalSnapshot } from "./record.ts";
 import { type LogEnd, replaySegments } from "./replay.ts";
-import { type SegmentName, segmentName, segmentsAmong, segmentsFrom } from "./segment-name.ts";
+import { type SegmentName, segmentName, parseSegmentNames, segmentsFrom } from "./segment-name.ts";
 import { PREPARED_FILE, SegmentPreparer } from "./segment-preparer.ts";
 import { existingSegments, type LogPosition, neededSegments, WalCollector, type WalContents } from "./wal-contents.ts";
 import { WalError } from "./wal-error.ts";
@@ -62,7 +62,7 @@ export interface WalOptions {
   readonly keepReleasedSegments?: boolean | undefined;
 }
 
-interface Waiting {
+interface PendingAppend {
   readonly append: WalAppend;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -75,7 +75,7 @@ interface Tail {
 }
 
 /** The state of a log when it is opened for appending. */
-interface Start {
+interface InitialState {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
   readonly lastIndex: Index;
@@ -88,12 +88,12 @@ const EMPTY_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
 
 /** Whether the folder holds a log. */
 export async function walExists(disk: Disk, folder: string): Promise<boolean> {
-  return (await disk.exists(folder)) && segmentsAmong(await disk.list(folder)).length > 0;
+  return (await disk.exists(folder)) && parseSegmentNames(await disk.list(folder)).length > 0;
 }
 
 /** Deletes a log's segments, and leaves other files in the folder alone. */
 export async function removeWal(disk: Disk, folder: string): Promise<void> {
-  for (const { file } of segmentsAmong(await disk.list(folder))) await disk.remove(join(folder, file));
+  for (const { file } of parseSegmentNames(await disk.list(folder))) await disk.remove(join(folder, file));
   await disk.syncFolder(folder);
 }
 
@@ -117,23 +117,23 @@ export class Wal {
   #hardState: HardState;
   #deferred: HardState | undefined;
   #lastIndex: Index;
-  #waiting: Waiting[] = [];
+  #waiting: PendingAppend[] = [];
   #running: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
-  private constructor(disk: Disk, folder: string, start: Start, options: WalOptions) {
+  private constructor(disk: Disk, folder: string, initialState: InitialState, options: WalOptions) {
     this.#disk = disk;
     this.#folder = folder;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#keepReleasedSegments = options.keepReleasedSegments ?? false;
     this.#preparer = new SegmentPreparer(disk, folder, this.#segmentBytes);
-    this.#metadata = start.metadata;
-    this.#writer = new RecordWriter(start.crc);
-    this.#segments = start.segments;
-    this.#file = start.tail.file;
-    this.#offset = start.tail.offset;
-    this.#hardState = start.hardState;
-    this.#lastIndex = start.lastIndex;
+    this.#metadata = initialState.metadata;
+    this.#writer = new RecordWriter(initialState.crc);
+    this.#segments = initialState.segments;
+    this.#file = initialState.tail.file;
+    this.#offset = initialState.tail.offset;
+    this.#hardState = initialState.hardState;
+    this.#lastIndex = initialState.lastIndex;
   }
 
   /**
@@ -149,23 +149,23 @@ export class Wal {
     await disk.makeFolder(folder);
     const name = segmentName(0, 0);
     const writer = new RecordWriter(0);
-    writer.chain();
+    writer.crcRecord();
     writer.metadata(metadata);
     writer.snapshot({ index: 0, term: 0, confState: undefined });
-    const building = join(folder, PREPARED_FILE);
-    await disk.remove(building);
-    const file = await disk.open(building, "create");
+    const tempPath = join(folder, PREPARED_FILE);
+    await disk.remove(tempPath);
+    const file = await disk.open(tempPath, "create");
     // A sparse file keeps the first start fast. Later segments are preallocated in the background.
     await file.truncate(options.segmentBytes ?? SEGMENT_BYTES);
     await file.write([writer.bytes], 0);
     await file.datasync();
     await file.close();
-    await disk.rename(building, join(folder, name.file));
+    await disk.rename(tempPath, join(folder, name.file));
     await disk.syncFolder(folder);
     await disk.syncFolder(dirname(folder));
     const tail = { file: await disk.open(join(folder, name.file), "existing"), offset: writer.length };
-    const start = { metadata, hardState: EMPTY_STATE, lastIndex: 0, segments: [name], tail, crc: writer.crc };
-    return new Wal(disk, folder, start, options);
+    const initialState = { metadata, hardState: EMPTY_STATE, lastIndex: 0, segments: [name], tail, crc: writer.crc };
+    return new Wal(disk, folder, initialState, options);
   }
 
   /**
@@ -186,12 +186,12 @@ export class Wal {
     const last = must(needed.at(-1));
     // A segment's header is synced before its rename, so a missing header is corruption, not a torn write.
     if (end.offset === 0) throw new WalError("the segment header is missing", join(folder, last.file));
-    if (end.isTorn) await keepBroken(disk, join(folder, last.file));
+    if (end.isTorn) await saveBrokenCopy(disk, join(folder, last.file));
     const file = await openTail(disk, join(folder, last.file), end, options.segmentBytes ?? SEGMENT_BYTES);
     const { metadata, hardState } = contents;
     const tail = { file, offset: end.offset };
-    const start = { metadata, hardState, lastIndex: collector.lastIndex, segments, tail, crc: end.crc };
-    const wal = new Wal(disk, folder, start, options);
+    const initialState = { metadata, hardState, lastIndex: collector.lastIndex, segments, tail, crc: end.crc };
+    const wal = new Wal(disk, folder, initialState, options);
     await wal.#preparer.discard();
     return { ...contents, wal };
   }
@@ -230,7 +230,7 @@ export class Wal {
   async #run(): Promise<void> {
     // Wait one microtask, so that everything the caller appends synchronously joins one batch.
     await Promise.resolve();
-    let batch: Waiting[] = [];
+    let batch: PendingAppend[] = [];
     try {
       while (this.#waiting.length > 0) {
         batch = this.#nextBatch();
@@ -245,7 +245,7 @@ export class Wal {
   }
 
   /** Encodes the waiting appends, up to MAX_BATCH_BYTES. */
-  #nextBatch(): Waiting[] {
+  #nextBatch(): PendingAppend[] {
     let count = 0;
     this.#writer.clear();
     while (count < this.#waiting.length && this.#writer.length < MAX_BATCH_BYTES)
@@ -275,7 +275,7 @@ export class Wal {
     this.#deferred = undefined;
   }
 
-  async #write(batch: readonly Waiting[]): Promise<void> {
+  async #write(batch: readonly PendingAppend[]): Promise<void> {
     const { bytes } = this.#writer;
     const position = this.#offset;
     this.#offset += bytes.length;
@@ -313,7 +313,7 @@ export class Wal {
     const name = segmentName(must(this.#segments.at(-1)).sequence + 1, this.#lastIndex + 1);
     const writer = this.#writer;
     writer.clear();
-    writer.chain();
+    writer.crcRecord();
     writer.metadata(this.#metadata);
     if (!isEmpty(this.#hardState)) writer.hardState(this.#hardState);
     const { file, path, isReserved } = await this.#preparer.take();
@@ -331,17 +331,17 @@ export class Wal {
 }
 
 /** Saves a copy of a segment with a torn tail as `<segment>.broken` for later inspection, as etcd does. */
-async function keepBroken(disk: Disk, path: string): Promise<void> {
+async function saveBrokenCopy(disk: Disk, path: string): Promise<void> {
   const copy = `${path}.broken`;
   await disk.remove(copy);
   const [from, to] = [await disk.open(path, "read"), await disk.open(copy, "create")];
   try {
     const size = await from.size();
     await to.truncate(size);
-    for (let at = 0; at < size; at += COPY_STEP_BYTES) {
-      const bytes = await from.read(at, COPY_STEP_BYTES);
+    for (let offset = 0; offset < size; offset += COPY_STEP_BYTES) {
+      const bytes = await from.read(offset, COPY_STEP_BYTES);
       // Unwritten space stays a hole in the copy.
-      if (!isZero(bytes, 0, bytes.length)) await to.write([bytes], at);
+      if (!isZero(bytes, 0, bytes.length)) await to.write([bytes], offset);
     }
     await to.datasync();
   } finally {

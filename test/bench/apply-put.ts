@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { atOnce } from "../../server/base/slices.ts";
+import { runToCompletion } from "../../server/base/slices.ts";
 import { InternalRaftRequestSchema } from "../../server/proto/gen/raft_internal_pb.js";
 import type { StoreOperation } from "../../server/backend/store.ts";
 import { StateMachine } from "../../server/apply/state-machine.ts";
@@ -56,7 +56,7 @@ function run(keep: (operations: readonly StoreOperation[]) => void): void {
     applyMs += took;
     slowestMs = Math.max(slowestMs, took);
     if (index % (10 * BATCH) !== 0) continue;
-    keep(atOnce(machine.buffer.seal({ index, term: 2, confState: undefined })));
+    keep(runToCompletion(machine.buffer.seal({ index, term: 2, confState: undefined })));
     machine.buffer.flushed();
   }
   const perPut = ((applyMs * 1000) / puts).toFixed(2);
@@ -75,7 +75,7 @@ const start = performance.now();
 const fresh = new StateMachine(options);
 const loader = fresh.loader();
 for (const { key, value } of rows) if (value) loader.row(key, value);
-atOnce(loader.finish());
+runToCompletion(loader.finish());
 const loadMs = performance.now() - start;
 global.gc?.();
 const heap = (process.memoryUsage().heapUsed - before.heapUsed) / 1e6;

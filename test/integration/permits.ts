@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { hexId } from "../../server/base/ids.ts";
 import type { MemberStep } from "../../server/main/pod/member-run.ts";
-import type { IdentityAnswer } from "../../server/main/pod/phase.ts";
-import { permitFrom } from "../../server/volume/permit.ts";
+import type { IdentityResponse } from "../../server/main/pod/phase.ts";
+import { permitFromJson } from "../../server/volume/permit.ts";
 import { permittedMember } from "../../server/volume/permitted-member.ts";
 import { bytes } from "../support/etcd-client.ts";
 import { HandOperator } from "../support/hand-operator.ts";
@@ -621,8 +621,8 @@ function restoreInto(pod: Pod, token: string, clusterUid: string): string {
 
 // ---- small things
 
-function isAsPermitted(identity: IdentityAnswer, permit: PermitFields, listed: bigint | undefined): boolean {
-  const { selfId, clusterId } = permittedMember(permitFrom(permit));
+function isAsPermitted(identity: IdentityResponse, permit: PermitFields, listed: bigint | undefined): boolean {
+  const { selfId, clusterId } = permittedMember(permitFromJson(permit));
   return listed === selfId && identity.memberId === hexId(selfId) && identity.etcdClusterId === hexId(clusterId);
 }
 

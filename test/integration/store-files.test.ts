@@ -19,8 +19,8 @@ test("a store holds none of its files while it reopens after a full disk, and ho
     openMeanwhile.push(openFilesIn(folder));
     return Promise.resolve();
   };
-  const spare = { secure: () => Promise.resolve(true), release, hold: () => {} };
-  const store = await openLeveldownStore(folder, { spare: spare as never, onUnreadable: () => {} });
+  const spare = { ensureReserved: () => Promise.resolve(true), release, reserve: () => {} };
+  const store = await openLeveldownStore(folder, { reservedSpace: spare as never, onUnreadable: () => {} });
   const row = { key: Buffer.from("a"), value: Buffer.from("1") };
   await store.write([row], { sync: true });
   // LevelDB maps its tables and closes them: one that is open is held.

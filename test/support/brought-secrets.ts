@@ -27,7 +27,7 @@ function validity(): Pick<CertificateRequest, "notBefore" | "notAfter"> {
 
 /** Makes one. */
 export async function company(name: string): Promise<Company> {
-  const authority = { hosts: [], isAuthority: true, ...validity() };
+  const authority = { hosts: [], isCA: true, ...validity() };
   const issuer = await issueCertificate({ ...authority, subject: `CN=${name}` });
   return {
     root: issuer.certificate,
@@ -46,7 +46,7 @@ export async function broughtSecret(
   const request = {
     subject: `O=company, CN=${commonName}`,
     hosts,
-    isAuthority: false,
+    isCA: false,
     isClientOnly: name !== "members",
   };
   const { certificate, key } = await issueCertificate({ ...request, ...validity(), issuer: signer, ...different });

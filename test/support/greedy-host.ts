@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { create, toBinary, type DescMessage, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
-import { prefixOf } from "../../server/grpc/message-reader.ts";
+import { messagePrefix } from "../../server/grpc/message-reader.ts";
 import { MAX_FRAME_BYTES } from "../../server/http2/frame.ts";
 import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from "./http2-frames.ts";
 
@@ -25,7 +25,7 @@ export function rawCall<I extends DescMessage>(
   const message = toBinary<I>(method.input, create<I>(method.input, request));
   return {
     path: `/${method.parent.typeName}/${method.name}`,
-    body: Buffer.concat([prefixOf(message.length), message]),
+    body: Buffer.concat([messagePrefix(message.length), message]),
   };
 }
 

@@ -36,7 +36,7 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
   /** Hands over bytes in one chunk and handles all of them. */
   receive(...bytes: readonly Uint8Array[]): this {
     this.connection.receive(concatBytes(bytes));
-    while (this.connection.advance(this.nowMs, 10)) this.taken.push(...this.connection.take());
+    while (this.connection.advance(this.nowMs, 10)) this.taken.push(...this.connection.takeOutput());
     return this;
   }
 
@@ -45,7 +45,7 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
   /** The frames that the server has sent since the last call, as `WINDOW_UPDATE 0 100`. */
   sent(): string[] {
     while (this.connection.hasOutput) {
-      const parts = this.connection.take();
+      const parts = this.connection.takeOutput();
       if (parts.length === 0) break;
       this.taken.push(...parts);
     }

@@ -31,7 +31,7 @@ export class ManualClock implements Clock {
     return this.#add({ dueMs: this.nowMs + periodMs, periodMs, run });
   }
 
-  nextTurn(run: () => void): void {
+  nextIteration(run: () => void): void {
     setImmediate(run);
   }
 

@@ -36,7 +36,7 @@ export class MemoryStore implements Store {
     };
   }
 
-  hasRoomFor(_bytes: number): Promise<boolean> {
+  hasFreeSpace(_bytes: number): Promise<boolean> {
     return Promise.resolve(true);
   }
 

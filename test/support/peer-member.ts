@@ -42,11 +42,11 @@ export const silentLogger: Logger = {
 
 /** Has nothing, and minds nothing. */
 export const emptyLog: PeerHandlers["comparison"] = {
-  end: () => ({ index: 0, term: 0, print: 0, appliedIndex: 0, appliedTerm: 0, voters: [] }),
-  appliedToRemember: () => 0,
-  onRemembered: () => undefined,
+  end: () => ({ index: 0, term: 0, fingerprint: 0, appliedIndex: 0, appliedTerm: 0, voters: [] }),
+  appliedIndexToReport: () => 0,
+  onRecordedIndex: () => undefined,
   contradicts: () => false,
-  onMet: () => false,
+  onFirstContact: () => false,
 };
 
 /** Handlers that write down what they were told and know everybody. */
@@ -72,7 +72,7 @@ export class RecordingHandlers implements PeerHandlers {
     this.clusterId = clusterId;
   }
 
-  look(): void {}
+  checkForPause(): void {}
   onMessage(received: Message): void {
     this.received.push(received);
   }
@@ -82,17 +82,17 @@ export class RecordingHandlers implements PeerHandlers {
   onSnapshotSent(id: NodeId, isDelivered: boolean): void {
     this.snapshotsSent.push({ id, isDelivered });
   }
-  onOtherData(): void {
+  onDataMismatch(): void {
     this.hasHeardOfOtherData = true;
   }
   onRemoved(): void {
     this.wasRemoved = true;
   }
-  onJoinedAgain(): void {}
-  onCalled(): void {}
+  onRejoined(): void {}
+  onPeerConnected(): void {}
 
-  onHangUp(): void {}
-  isLed(): boolean {
+  onPeerDisconnected(): void {}
+  hasLeader(): boolean {
     return false;
   }
   isKnown(id: NodeId): boolean {
@@ -160,7 +160,7 @@ export class TestMember {
       handlers: this.handlers,
       network: this.network,
       logger: silentLogger,
-      onMember: (connection) => this.members.add(connection),
+      onMemberConnection: (connection) => this.members.add(connection),
     });
     const handler = guardRequests(recordingGuard(this.bugs), answer);
     server.removeAllListeners("request").on("request", handler);

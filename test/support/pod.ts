@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import type { IdentityAnswer } from "../../server/main/pod/phase.ts";
+import type { IdentityResponse } from "../../server/main/pod/phase.ts";
 import type { MemberStep } from "../../server/main/pod/member-run.ts";
 import { ClusterMember } from "./cluster.ts";
 import { freePorts } from "./free-ports.ts";
@@ -98,9 +98,9 @@ export class Pod {
     return this;
   }
 
-  async identity(): Promise<IdentityAnswer> {
+  async identity(): Promise<IdentityResponse> {
     const response = await fetch(`${this.server.listenPeerUrl}/kvorum/v1/identity`);
-    return (await response.json()) as IdentityAnswer;
+    return (await response.json()) as IdentityResponse;
   }
 
   /** Offers a permit; the error is what the pod answers. */
@@ -120,8 +120,8 @@ export class Pod {
   }
 
   /** Waits until the pod is in a phase. */
-  async reaches(phase: IdentityAnswer["phase"], timeoutMs = 60_000): Promise<IdentityAnswer> {
-    let last: IdentityAnswer | undefined;
+  async reaches(phase: IdentityResponse["phase"], timeoutMs = 60_000): Promise<IdentityResponse> {
+    let last: IdentityResponse | undefined;
     try {
       return await waitUntil(
         `${this.name} is ${phase}`,

@@ -13,7 +13,7 @@ export class SteppedLoop implements LoopClock {
     return this.nowMs;
   }
 
-  nextTurn(run: () => void): void {
+  nextIteration(run: () => void): void {
     this.#due.push(run);
   }
 

@@ -2,12 +2,12 @@ import { create, fromBinary, isMessage, toBinary } from "@bufbuild/protobuf";
 import type { Message, MessageInitShape } from "@bufbuild/protobuf";
 import type { GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { byteString, bytesOf } from "../../server/base/byte-string.ts";
-import { atOnce } from "../../server/base/slices.ts";
+import { runToCompletion } from "../../server/base/slices.ts";
 import { SortedMap } from "../../server/base/sorted-map.ts";
 import { BUCKETS, splitBucketKey } from "../../server/backend/buckets.ts";
 import type { StoreOperation, StoreRow } from "../../server/backend/store.ts";
-import { WireAnswer } from "../../server/mvcc/wire-answer.ts";
-import { made, type Deferred } from "../../server/mvcc/deferred.ts";
+import { WireResponse } from "../../server/mvcc/wire-answer.ts";
+import { resolveDeferred, type Deferred } from "../../server/mvcc/deferred.ts";
 import type { Fetching } from "../../server/mvcc/fetching.ts";
 import { BackendHash, HashKv } from "../../server/mvcc/hash.ts";
 import type { HashKvResult } from "../../server/mvcc/hash.ts";
@@ -60,14 +60,14 @@ export class TestMachine {
       this.store.set(byteString(key), value);
       loader.row(key, value);
     }
-    atOnce(loader.finish());
+    runToCompletion(loader.finish());
   }
 
   /** Applies one request the way it comes out of the log: encoded and decoded. */
   apply(init: RequestInit, isWaiting = true): Outcome {
     const outcome = this.run(this.begin(init, isWaiting));
     const { changes, revision } = outcome;
-    if (changes.length > MAX_EVENTS_AT_ONCE) atOnce(this.machine.watchHub.notifyInSlices(changes, revision));
+    if (changes.length > MAX_EVENTS_AT_ONCE) runToCompletion(this.machine.watchHub.notifyInSlices(changes, revision));
     else this.machine.watchHub.notify(changes, revision);
     return outcome;
   }
@@ -95,7 +95,7 @@ export class TestMachine {
     if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no answer");
     const message = this.resolve<Message>(outcome.response);
     if (!isMessage(message, schema)) throw new Error(`the answer is a ${message.$typeName}`);
-    if (message instanceof WireAnswer && !Buffer.from(toBinary(schema, message)).equals(message.takeWire())) {
+    if (message instanceof WireResponse && !Buffer.from(toBinary(schema, message)).equals(message.takeEncoded())) {
       throw new Error("the answer's own form on the wire is another than the generated codec's");
     }
     return message;
@@ -118,7 +118,7 @@ export class TestMachine {
   }
 
   resolve<T>(deferred: Deferred<T>): T {
-    return this.run(made(deferred));
+    return this.run(resolveDeferred(deferred));
   }
 
   /** Does it without pauses; `onPause` is called where there would be one. */
@@ -158,7 +158,7 @@ export class TestMachine {
   /** Moves everything from the buffer into the store. */
   flush(): void {
     const { buffer, consistentIndex, term } = this.machine;
-    this.write(atOnce(this.machine.seal({ index: consistentIndex, term, confState: undefined })));
+    this.write(runToCompletion(this.machine.seal({ index: consistentIndex, term, confState: undefined })));
     buffer.flushed();
   }
 
@@ -203,7 +203,7 @@ export class TestMachine {
   }
 
   #hash(revision: number, compactRevision: number): HashKvResult {
-    const keep = atOnce(this.machine.mvcc.keepSlices({ revision, compactRevision }));
+    const keep = runToCompletion(this.machine.mvcc.buildKeepSet({ revision, compactRevision }));
     const hash = new HashKv({ revision, compactRevision, keep });
     for (const [storeKey, value] of this.rows()) {
       const { bucket, key } = splitBucketKey(storeKey);

@@ -1,8 +1,8 @@
 import type { Disk } from "../../server/ports/disk.ts";
-import { databasePieces, layOutDatabase, type RowSlices } from "../../server/snapshot/database-stream.ts";
+import { databaseChunks, layOutDatabase, type RowSlices } from "../../server/snapshot/database-stream.ts";
 import { reservedLayout } from "../../server/snapshot/reserved-layout.ts";
 import { gather, slicesOf } from "./snapshot-rows.ts";
-import { hashOf } from "../../server/snapshot/snapshot-file.ts";
+import { hashFilePrefix } from "../../server/snapshot/snapshot-file.ts";
 
 /** Streams a database into a new file, as it goes to a client; `slices` gives the same rows each time. */
 export async function writeDatabase(
@@ -16,7 +16,7 @@ export async function writeDatabase(
   const file = await disk.open(path, "create");
   try {
     let position = 0;
-    for await (const piece of databasePieces(layout, buckets, slices())) {
+    for await (const piece of databaseChunks(layout, buckets, slices())) {
       await file.write([piece.slice()], position);
       position += piece.length;
     }
@@ -40,7 +40,7 @@ export async function appendTrailer(disk: Disk, path: string): Promise<void> {
   const file = await disk.open(path, "existing");
   try {
     const size = await file.size();
-    await file.write([await hashOf(file, size)], size);
+    await file.write([await hashFilePrefix(file, size)], size);
   } finally {
     await file.close();
   }

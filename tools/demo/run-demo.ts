@@ -1,5 +1,5 @@
 import { delimiter, dirname } from "node:path";
-import { shellWord } from "../../server/cli/shell-word.ts";
+import { shellQuote } from "../../server/cli/shell-word.ts";
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
 import { example } from "./manifests.ts";
@@ -36,8 +36,8 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   const kubeconfig = options.context === undefined ? [`--kubeconfig=${process.env["KUBECONFIG"] ?? ""}`] : [];
   const look = [target.kubectl.path, ...kubeconfig, ...(target.kubectl.args ?? []), `--namespace=${options.namespace}`];
   say("Done");
-  console.log(`Look around:\n  ${look.map(shellWord).join(" ")} get kvorum,pods`);
-  console.log(`Remove the demo:\n  ${[KVORUM.shown, "demo", "--down", ...own.map(shellWord)].join(" ")}`);
+  console.log(`Look around:\n  ${look.map(shellQuote).join(" ")} get kvorum,pods`);
+  console.log(`Remove the demo:\n  ${[KVORUM.shown, "demo", "--down", ...own.map(shellQuote)].join(" ")}`);
 }
 
 /** Removes all that the demo has made: clusters first, so that their operator still looks after them. */

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { shellWord } from "../../server/cli/shell-word.ts";
+import { shellQuote } from "../../server/cli/shell-word.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { DemoError } from "./demo-error.ts";
 
@@ -50,7 +50,7 @@ export async function type(
   args: readonly string[],
   { input, isQuiet = false, into, env = {} }: CommandOptions = {},
 ): Promise<string> {
-  const line = [...[program.shown, ...args].map(shellWord), ...(into === undefined ? [] : [`> ${into}`])].join(" ");
+  const line = [...[program.shown, ...args].map(shellQuote), ...(into === undefined ? [] : [`> ${into}`])].join(" ");
   if (!isQuiet) console.log(`$ ${line}${input === undefined ? "" : ` <<'EOF'\n${input.trimEnd()}\nEOF`}`);
   const child = spawn(program.path, [...(program.args ?? []), ...args], {
     // Paths of the repository are shown, and typed, from its root on.

@@ -2,7 +2,7 @@ import { existsSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
-import { shellWord } from "../../server/cli/shell-word.ts";
+import { shellQuote } from "../../server/cli/shell-word.ts";
 import { kubernetesBinary, useQuickestKubernetes } from "../kubernetes/binaries.ts";
 import { chooseHost, namedHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
@@ -128,7 +128,7 @@ async function giveImage(context: string): Promise<string> {
   if (kind === undefined && !context.startsWith("minikube")) {
     throw new DemoError(
       `the nodes of context ${context} cannot be given an image from here: push one to a registry that they reach ` +
-        `(docker build --tag REF ${shellWord(folder)} && docker push REF) and name it with --image REF`,
+        `(docker build --tag REF ${shellQuote(folder)} && docker push REF) and name it with --image REF`,
     );
   }
   const docker = required("docker", "or name an image with --image REF");

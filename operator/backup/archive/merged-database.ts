@@ -6,7 +6,7 @@ import { decodeLease, encodeLease, leaseKey } from "../../../server/lease/lease-
 import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { BboltReader, BboltRow } from "../../../server/snapshot/bbolt-reader.ts";
 import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
-import { databasePieces, layOutDatabase } from "../../../server/snapshot/database-stream.ts";
+import { databaseChunks, layOutDatabase } from "../../../server/snapshot/database-stream.ts";
 import { MIN_LEAF_BYTES } from "../../../server/snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import { JobError } from "../job-error.ts";
@@ -35,7 +35,7 @@ export async function* mergedDatabase(parts: MergeParts): AsyncGenerator<Uint8Ar
     );
   const buckets = await parts.base.buckets();
   const layout = await layOutDatabase(buckets, slices(parts, buckets), MIN_LEAF_BYTES);
-  yield* databasePieces(layout, buckets, slices(parts, buckets));
+  yield* databaseChunks(layout, buckets, slices(parts, buckets));
 }
 
 /**

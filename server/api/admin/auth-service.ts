@@ -29,15 +29,17 @@ const MAX_PASSWORD_BYTES = 72;
  * permission is checked when the entry is applied. Authenticate is handled by `login`.
  */
 export function authService({ node, access, hasher }: AuthServiceOptions): Implementation<typeof Auth> {
-  const through = <T extends ResponseMessage>(call: CallContext, command: Command): Promise<T> => {
+  const propose = <T extends ResponseMessage>(call: CallContext, command: Command): Promise<T> => {
     refuseOnLearner(node);
     return write<T>(node, access, call, command);
   };
   return {
-    authEnable: (authEnable, call) => through(call, { authEnable }),
-    authDisable: (authDisable, call) => through(call, { authDisable }),
+    authEnable: (authEnable, call) => propose(call, { authEnable }),
+    authDisable: (authDisable, call) => propose(call, { authDisable }),
     authStatus: (authStatus, call) =>
-      node.machine.compatibility.authStatusNeedsRoot ? through(call, { authStatus }) : openStatus(node, access, call),
+      node.machine.compatibility.authStatusNeedsRoot
+        ? propose(call, { authStatus })
+        : readAuthStatus(node, access, call),
     authenticate(request, call) {
       refuseOnLearner(node);
       return login({ node, access, hasher, newPrefix: () => tokenPrefix(randomInt) }, request, call);
@@ -46,31 +48,31 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
       refuseOnLearner(node);
       // Before the work, which anybody could ask for otherwise; and again when it is applied.
       await access.requireAdmin(call);
-      const hashedPassword = options?.noPassword ? "" : await hashed(hasher, password);
-      return through(call, { authUserAdd: { name, hashedPassword, ...(options && { options }) } });
+      const hashedPassword = options?.noPassword ? "" : await hashPassword(hasher, password);
+      return propose(call, { authUserAdd: { name, hashedPassword, ...(options && { options }) } });
     },
-    userGet: (authUserGet, call) => through(call, { authUserGet }),
-    userList: (authUserList, call) => through(call, { authUserList }),
-    userDelete: (authUserDelete, call) => through(call, { authUserDelete }),
-    async userChangePassword({ name, password, hashedPassword: given }, call) {
+    userGet: (authUserGet, call) => propose(call, { authUserGet }),
+    userList: (authUserList, call) => propose(call, { authUserList }),
+    userDelete: (authUserDelete, call) => propose(call, { authUserDelete }),
+    async userChangePassword({ name, password, hashedPassword: providedHash }, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      const hashedPassword = password === "" ? given : await hashed(hasher, password);
-      return through(call, { authUserChangePassword: { name, hashedPassword } });
+      const hashedPassword = password === "" ? providedHash : await hashPassword(hasher, password);
+      return propose(call, { authUserChangePassword: { name, hashedPassword } });
     },
-    userGrantRole: (authUserGrantRole, call) => through(call, { authUserGrantRole }),
-    userRevokeRole: (authUserRevokeRole, call) => through(call, { authUserRevokeRole }),
-    roleAdd: (authRoleAdd, call) => through(call, { authRoleAdd }),
-    roleGet: (authRoleGet, call) => through(call, { authRoleGet }),
-    roleList: (authRoleList, call) => through(call, { authRoleList }),
-    roleDelete: (authRoleDelete, call) => through(call, { authRoleDelete }),
-    roleGrantPermission: (authRoleGrantPermission, call) => through(call, { authRoleGrantPermission }),
-    roleRevokePermission: (authRoleRevokePermission, call) => through(call, { authRoleRevokePermission }),
+    userGrantRole: (authUserGrantRole, call) => propose(call, { authUserGrantRole }),
+    userRevokeRole: (authUserRevokeRole, call) => propose(call, { authUserRevokeRole }),
+    roleAdd: (authRoleAdd, call) => propose(call, { authRoleAdd }),
+    roleGet: (authRoleGet, call) => propose(call, { authRoleGet }),
+    roleList: (authRoleList, call) => propose(call, { authRoleList }),
+    roleDelete: (authRoleDelete, call) => propose(call, { authRoleDelete }),
+    roleGrantPermission: (authRoleGrantPermission, call) => propose(call, { authRoleGrantPermission }),
+    roleRevokePermission: (authRoleRevokePermission, call) => propose(call, { authRoleRevokePermission }),
   };
 }
 
 /** What goes into the log instead of the password, as requests carry it: base64 of the bcrypt text. */
-async function hashed(hasher: PasswordHasher, password: string): Promise<string> {
+async function hashPassword(hasher: PasswordHasher, password: string): Promise<string> {
   if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
     throw new RpcError(Code.UNKNOWN, `bcrypt: password length exceeds ${String(MAX_PASSWORD_BYTES)} bytes`);
   }
@@ -78,7 +80,7 @@ async function hashed(hasher: PasswordHasher, password: string): Promise<string>
 }
 
 /** The status for everybody but a caller with a bad token. It is read, so that strangers cannot fill the log. */
-async function openStatus(node: Node, access: Access, call: CallContext): Promise<AuthStatusResponse> {
+async function readAuthStatus(node: Node, access: Access, call: CallContext): Promise<AuthStatusResponse> {
   refuseOnLearner(node);
   await awaitConsistency(
     node,

@@ -18,20 +18,20 @@ import { checkPeerUrls, MAX_PEER_URLS } from "./peer-urls.ts";
 
 /** etcd's Cluster service: lists, adds, removes, updates and promotes members. */
 export function clusterService(node: Node, access: Access): Implementation<typeof Cluster> {
-  const answer = () => ({ header: memberHeader(node), members: memberMessages(node) });
+  const responseFields = () => ({ header: memberHeader(node), members: memberMessages(node) });
   return {
     async memberAdd(request, call) {
       refuseOnLearner(node);
       checkPeerUrls(request.peerURLs);
       await access.requireAdmin(call);
       const member = await node.members.add(request.peerURLs, request.isLearner, call);
-      return create(MemberAddResponseSchema, { ...answer(), member: memberMessage(member) });
+      return create(MemberAddResponseSchema, { ...responseFields(), member: memberMessage(member) });
     },
     async memberRemove(request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
       await node.members.remove(request.ID, call);
-      return create(MemberRemoveResponseSchema, answer());
+      return create(MemberRemoveResponseSchema, responseFields());
     },
     async memberUpdate(request, call) {
       refuseOnLearner(node);
@@ -40,13 +40,13 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
       const isKnown = node.machine.membership.member(request.ID) !== undefined;
       if (isKnown || request.peerURLs.length > MAX_PEER_URLS) checkPeerUrls(request.peerURLs);
       await node.members.update(request.ID, request.peerURLs, call);
-      return create(MemberUpdateResponseSchema, answer());
+      return create(MemberUpdateResponseSchema, responseFields());
     },
     async memberList(request, call) {
       refuseOnLearner(node);
       await access.requireCaller(call);
       await awaitConsistency(node, consistencyLevels["/etcdserverpb.Cluster/MemberList"](request));
-      return create(MemberListResponseSchema, answer());
+      return create(MemberListResponseSchema, responseFields());
     },
     async memberPromote(request, call) {
       refuseOnLearner(node);
@@ -56,7 +56,7 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
       await node.linearizable().catch((error: unknown) => {
         if (!(error instanceof DomainError)) throw error;
       });
-      return create(MemberPromoteResponseSchema, answer());
+      return create(MemberPromoteResponseSchema, responseFields());
     },
   };
 }

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Node } from "../../node/node.ts";
-import type { Asker } from "../../replica/proposals.ts";
+import type { RequestContext } from "../../replica/proposals.ts";
 import {
   DowngradeRequest_DowngradeAction as Action,
   DowngradeResponseSchema,
@@ -23,49 +23,49 @@ const VERSION = /^(\d+)\.(\d+)(\.\d+(-[\w.-]+)?(\+[\w.-]+)?)?$/;
 export async function downgrade(
   node: Node,
   { action, version }: DowngradeRequest,
-  asker: Asker,
+  context: RequestContext,
 ): Promise<DowngradeResponse> {
   switch (action) {
     case Action.VALIDATE:
       return validate(node, version);
     case Action.ENABLE:
-      return enable(node, version, asker);
+      return enable(node, version, context);
     case Action.CANCEL:
-      return cancel(node, asker);
+      return cancel(node, context);
     default:
       throw new RpcError(Code.UNKNOWN, "etcdserver: unknown method");
   }
 }
 
 /** The answer tells the version that the cluster had when it was asked. */
-async function validate(node: Node, wanted: string): Promise<DowngradeResponse> {
-  const target = parseVersion(wanted);
+async function validate(node: Node, requestedVersion: string): Promise<DowngradeResponse> {
+  const target = parseVersion(requestedVersion);
   const { clusterVersion } = node.machine.membership;
   if (clusterVersion === undefined) throw new DomainError("cluster-version-unavailable");
-  await check(node, target);
-  return answer(node, clusterVersion);
+  await checkTarget(node, target);
+  return buildResponse(node, clusterVersion);
 }
 
-async function enable(node: Node, wanted: string, asker: Asker): Promise<DowngradeResponse> {
-  const target = parseVersion(wanted);
-  await check(node, target);
+async function enable(node: Node, requestedVersion: string, context: RequestContext): Promise<DowngradeResponse> {
+  const target = parseVersion(requestedVersion);
+  await checkTarget(node, target);
   const job = { enabled: true, ver: `${target}.0` };
-  const { fault } = await node.propose({ downgradeInfoSet: job }, undefined, asker);
+  const { fault } = await node.propose({ downgradeInfoSet: job }, undefined, context);
   if (fault !== undefined) throw new DomainError(fault);
-  return answer(node, node.machine.membership.clusterVersion);
+  return buildResponse(node, node.machine.membership.clusterVersion);
 }
 
 /** Where there is nothing to cancel etcd writes that into its log only. */
-async function cancel(node: Node, asker: Asker): Promise<DowngradeResponse> {
+async function cancel(node: Node, context: RequestContext): Promise<DowngradeResponse> {
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Downgrade"]);
   if (node.machine.membership.downgrade.isEnabled) {
-    const { fault } = await node.propose({ downgradeInfoSet: { enabled: false } }, undefined, asker);
+    const { fault } = await node.propose({ downgradeInfoSet: { enabled: false } }, undefined, context);
     if (fault !== undefined) throw new DomainError(fault);
   } else node.logger.warn("failed to cancel downgrade", { error: "there is no downgrade job" });
-  return answer(node, node.machine.membership.clusterVersion);
+  return buildResponse(node, node.machine.membership.clusterVersion);
 }
 
-async function check(node: Node, target: string): Promise<void> {
+async function checkTarget(node: Node, target: string): Promise<void> {
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Downgrade"]);
   const { clusterVersion, downgrade: job } = node.machine.membership;
   if (clusterVersion === undefined) throw new DomainError("cluster-version-unavailable");
@@ -81,7 +81,7 @@ function parseVersion(text: string): string {
   return `${String(Number(major))}.${String(Number(minor))}`;
 }
 
-function answer(node: Node, clusterVersion = ""): DowngradeResponse {
+function buildResponse(node: Node, clusterVersion = ""): DowngradeResponse {
   const version = clusterVersion.split(".").slice(0, 2).join(".");
   return create(DowngradeResponseSchema, { header: headerOf(node), version });
 }

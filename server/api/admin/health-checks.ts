@@ -26,16 +26,16 @@ export type CheckName = (typeof CHECK_NAMES)["readyz"][number];
 /** Runs one check of /livez or /readyz, and counts the result for the metrics. */
 export async function runCheck(node: Node, name: CheckName, probe: keyof typeof CHECK_NAMES): Promise<CheckResult> {
   const result = await check(node, name);
-  node.tallies.onCheck(probe, name, result.isHealthy);
+  node.stats.onCheck(probe, name, result.isHealthy);
   return result;
 }
 
 async function check(node: Node, name: CheckName): Promise<CheckResult> {
   switch (name) {
     case "serializable_read":
-      return read(node, true);
+      return checkRead(node, true);
     case "linearizable_read":
-      return (await isLeaderless(node)) ? unhealthy(faultStatus["no-leader"][1]) : read(node, false);
+      return (await isLeaderless(node)) ? unhealthy(faultStatus["no-leader"][1]) : checkRead(node, false);
     case "data_corruption":
       return node.machine.alarms.has(AlarmType.CORRUPT) ? unhealthy("alarm activated: CORRUPT") : HEALTHY;
     case "non_learner":
@@ -47,8 +47,8 @@ async function check(node: Node, name: CheckName): Promise<CheckResult> {
 async function isLeaderless({ leadership, clock, config }: Node): Promise<boolean> {
   if (leadership.leader !== NO_NODE) return false;
   const sinceMs = leadership.leaderlessSinceMs ?? 0;
-  const leftMs = sinceMs + config.tickMs * config.electionTicks - clock.monotonicMs();
-  if (leftMs > 0) await pause(clock, leftMs);
+  const remainingMs = sinceMs + config.tickMs * config.electionTicks - clock.monotonicMs();
+  if (remainingMs > 0) await pause(clock, remainingMs);
   return leadership.leader === NO_NODE;
 }
 
@@ -60,22 +60,22 @@ interface HealthOptions {
 
 /** Runs the older /health check (no alarms, a leader, and a successful read), and counts the result for the metrics. */
 export async function checkHealth(node: Node, options: HealthOptions): Promise<CheckResult> {
-  const result = await health(node, options);
-  node.tallies.onHealth(result.isHealthy);
+  const result = await evaluateHealth(node, options);
+  node.stats.onHealth(result.isHealthy);
   return result;
 }
 
-async function health(node: Node, options: HealthOptions): Promise<CheckResult> {
+async function evaluateHealth(node: Node, options: HealthOptions): Promise<CheckResult> {
   for (const { alarm } of node.machine.alarms.list(AlarmType.NONE)) {
     const name = (AlarmType[alarm] as string | undefined) ?? "UNKNOWN";
     if (!options.excludedAlarms.has(name)) return unhealthy(`ALARM ${name}`);
   }
   if (!options.isSerializable && node.raftStatus.leader === 0n) return unhealthy("RAFT NO LEADER");
-  const { isHealthy, reason } = await read(node, options.isSerializable);
+  const { isHealthy, reason } = await checkRead(node, options.isSerializable);
   return isHealthy ? HEALTHY : unhealthy(`RANGE ERROR:${reason}`);
 }
 
-async function read(node: Node, isSerializable: boolean): Promise<CheckResult> {
+async function checkRead(node: Node, isSerializable: boolean): Promise<CheckResult> {
   try {
     if (!isSerializable) await node.linearizable();
     const { mvcc } = node.machine;

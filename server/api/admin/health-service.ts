@@ -8,43 +8,46 @@ import {
 } from "../../proto/gen/health_pb.js";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
-import type { Serving } from "./serving.ts";
+import type { ServingState } from "./serving.ts";
 
 /** The standard gRPC health service (grpc.health.v1). It reports on the whole server, not on single services. */
-export function healthService(serving: Serving): Implementation<typeof Health> {
+export function healthService(serving: ServingState): Implementation<typeof Health> {
   return {
     check({ service }) {
       if (service !== "") throw new RpcError(Code.NOT_FOUND, "unknown service");
-      return statusNow(serving);
+      return currentStatus(serving);
     },
     async watch(call) {
       for await (const { service } of call.requests) {
-        if (service === "") return follow(serving, call);
+        if (service === "") return streamStatus(serving, call);
         // It might be there one day: whoever asks for it is not sent away.
         call.send(create(HealthCheckResponseSchema, { status: ServingStatus.SERVICE_UNKNOWN }));
-        return cancelled(call);
+        return waitForCancellation(call);
       }
     },
   };
 }
 
 /** Says how it is, and again whenever that changes, until the client goes. */
-async function follow(serving: Serving, call: StreamCall<HealthCheckRequest, HealthCheckResponse>): Promise<void> {
-  const tell = (): void => {
-    call.send(statusNow(serving));
+async function streamStatus(
+  serving: ServingState,
+  call: StreamCall<HealthCheckRequest, HealthCheckResponse>,
+): Promise<void> {
+  const sendStatus = (): void => {
+    call.send(currentStatus(serving));
   };
-  const stop = serving.onChange(tell);
-  tell();
-  await cancelled(call);
-  stop();
+  const unsubscribe = serving.onChange(sendStatus);
+  sendStatus();
+  await waitForCancellation(call);
+  unsubscribe();
 }
 
-function cancelled(call: StreamCall<HealthCheckRequest, HealthCheckResponse>): Promise<void> {
+function waitForCancellation(call: StreamCall<HealthCheckRequest, HealthCheckResponse>): Promise<void> {
   return new Promise((resolve) => {
     call.onCancelled(resolve);
   });
 }
 
-function statusNow({ isServing }: Serving): HealthCheckResponse {
+function currentStatus({ isServing }: ServingState): HealthCheckResponse {
   return create(HealthCheckResponseSchema, { status: isServing ? ServingStatus.SERVING : ServingStatus.NOT_SERVING });
 }

@@ -32,8 +32,8 @@ export async function login(
   const { node, access } = options;
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Auth/Authenticate"]);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    const revision = await checkedRevision(options, name, password, call);
-    refuseWithoutTokens(access);
+    const revision = await verifyPassword(options, name, password, call);
+    checkCanIssueTokens(access);
     const simpleToken = access.tokens.kind === "simple" ? options.newPrefix() : "";
     // Whoever logs in need not say who it is: a token that it has may be of no use any more.
     const command = { authenticate: { name, simpleToken } };
@@ -47,7 +47,7 @@ export async function login(
 }
 
 /** The revision of the auth store at which the password was right. */
-async function checkedRevision(
+async function verifyPassword(
   { node, hasher }: LoginOptions,
   name: string,
   password: string,
@@ -66,7 +66,7 @@ async function checkedRevision(
   }
 }
 
-function refuseWithoutTokens({ tokens }: Access): void {
+function checkCanIssueTokens({ tokens }: Access): void {
   if (tokens.kind === "none") throw new DomainError("auth-failed");
   if (tokens.kind === "signed" && !tokens.signer.canSign) {
     throw new RpcError(Code.UNKNOWN, "auth: token signing attempted with verify-only key");

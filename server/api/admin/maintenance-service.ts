@@ -28,8 +28,8 @@ import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { alarmName } from "./alarm-name.ts";
 import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
-import { patientDrain } from "../patient-drain.ts";
-import type { Serving } from "./serving.ts";
+import { drainWithTimeout } from "../patient-drain.ts";
+import type { ServingState } from "./serving.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { write } from "../write.ts";
 
@@ -43,7 +43,7 @@ const SNAPSHOT_CHUNK_BYTES = 32 * 1024;
 export function maintenanceService(
   node: Node,
   access: Access,
-  away: Serving | undefined,
+  servingState: ServingState | undefined,
 ): Implementation<typeof Maintenance> {
   return {
     alarm: (request, call) => alarm(node, access, request, call),
@@ -54,7 +54,7 @@ export function maintenanceService(
     async defragment(_request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      await (away ? away.awayDuring(() => node.defragment()) : node.defragment());
+      await (servingState ? servingState.suspendDuring(() => node.defragment()) : node.defragment());
       return create(DefragmentResponseSchema);
     },
     async hash(_request, call) {
@@ -75,7 +75,7 @@ export function maintenanceService(
     },
     async snapshot(call) {
       await access.requireAdmin(call);
-      await snapshot(node, call);
+      await streamSnapshot(node, call);
     },
     async moveLeader(request, call) {
       refuseOnLearner(node);
@@ -102,8 +102,8 @@ async function alarm(node: Node, access: Access, request: AlarmRequest, call: Ca
   }
   await access.requireCaller(call);
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Alarm"](request));
-  const all = node.machine.alarms.list(request.alarm);
-  const alarms = all.filter(({ memberID }) => request.memberID === 0n || memberID === request.memberID);
+  const activeAlarms = node.machine.alarms.list(request.alarm);
+  const alarms = activeAlarms.filter(({ memberID }) => request.memberID === 0n || memberID === request.memberID);
   return create(AlarmResponseSchema, { header: headerOf(node), alarms });
 }
 
@@ -136,39 +136,40 @@ function status(node: Node): StatusResponse {
 }
 
 /** The database in chunks, then its SHA-256 as a message of its own. */
-async function snapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotResponse>): Promise<void> {
+async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotResponse>): Promise<void> {
   const startMs = node.clock.monotonicMs();
   // Before the snapshot is taken, as etcd reads it.
   const version = node.machine.storageVersion.row ?? "";
-  const taken = await node.takeSnapshot(
+  const snapshotFile = await node.takeSnapshot(
     must(call.consumer, "the call has a response consumer"),
     () => !call.isCancelled,
   );
   try {
     const hash = createHash("sha256");
-    let remaining = taken.sizeBytes;
+    let remaining = snapshotFile.sizeBytes;
     // `send` encodes at once, so that the piece may be used again.
     const send = async (blob: Uint8Array): Promise<void> => {
       const message = { blob, remainingBytes: BigInt(remaining), version };
-      if (!call.send({ $typeName: "etcdserverpb.SnapshotResponse", ...message })) await patientDrain(call, node.clock);
+      if (!call.send({ $typeName: "etcdserverpb.SnapshotResponse", ...message }))
+        await drainWithTimeout(call, node.clock);
     };
-    for await (const piece of taken.read()) {
-      hash.update(piece);
-      for (let from = 0; from < piece.length; from += SNAPSHOT_CHUNK_BYTES) {
+    for await (const chunk of snapshotFile.read()) {
+      hash.update(chunk);
+      for (let from = 0; from < chunk.length; from += SNAPSHOT_CHUNK_BYTES) {
         if (call.isCancelled) throw new DomainError("canceled");
-        const blob = piece.subarray(from, from + SNAPSHOT_CHUNK_BYTES);
+        const blob = chunk.subarray(from, from + SNAPSHOT_CHUNK_BYTES);
         remaining -= blob.length;
         await send(blob);
       }
     }
     await send(hash.digest());
     node.logger.info("successfully sent database snapshot to client", {
-      "total-bytes": taken.sizeBytes,
+      "total-bytes": snapshotFile.sizeBytes,
       "local-member-id": hexId(node.selfId),
       "storage-version": version,
       took: `${(node.clock.monotonicMs() - startMs).toFixed(1)}ms`,
     });
   } finally {
-    await taken.release();
+    await snapshotFile.release();
   }
 }

@@ -1,5 +1,5 @@
 /** The serving status that the gRPC health service reports to clients, with listeners for its changes. */
-export class Serving {
+export class ServingState {
   #isServing = true;
   readonly #listeners = new Set<() => void>();
 
@@ -14,7 +14,7 @@ export class Serving {
   }
 
   /** Sends clients away while a task runs. */
-  async awayDuring(task: () => Promise<void>): Promise<void> {
+  async suspendDuring(task: () => Promise<void>): Promise<void> {
     this.#set(false);
     try {
       await task();

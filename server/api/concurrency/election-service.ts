@@ -20,15 +20,15 @@ import type { CallContext, Implementation, StreamCall } from "../../rpc/service.
 import { Code, RpcError } from "../../rpc/status.ts";
 import { headerOf } from "../header.ts";
 import {
-  firstOf,
+  firstWaiterRequest,
   isCreatedAt,
   queuePrefix,
   queueRange,
   sessionLease,
   enqueue,
-  takeBack,
-  waitForTurn,
-  withUnknownFaults,
+  cleanUpAfterFailure,
+  waitForPredecessors,
+  withFaultsAsUnknown,
   type QueueServices,
 } from "./wait-queue.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
@@ -39,48 +39,48 @@ import { CallWatches } from "../watch/watch-feed.ts";
  */
 export function electionService(services: QueueServices): Implementation<typeof Election> {
   return {
-    campaign: (request, call) => withUnknownFaults(() => campaign(services, request, call)),
+    campaign: (request, call) => withFaultsAsUnknown(() => campaign(services, request, call)),
     async proclaim({ leader, value }, call) {
-      const said = { leader: given(leader), value };
-      const header = await withUnknownFaults(() => proclaim(services, said, call));
+      const proclamation = { leader: requireLeaderKey(leader), value };
+      const header = await withFaultsAsUnknown(() => proclaim(services, proclamation, call));
       return create(ProclaimResponseSchema, { ...(header && { header }) });
     },
     async leader({ name }, call) {
-      const first = firstOf(queuePrefix(name));
-      const { header, kvs } = await withUnknownFaults(() => services.kv.range(first, call));
+      const first = firstWaiterRequest(queuePrefix(name));
+      const { header, kvs } = await withFaultsAsUnknown(() => services.kv.range(first, call));
       const [kv] = kvs;
       if (!kv) throw new RpcError(Code.UNKNOWN, "election: no leader");
       return create(LeaderResponseSchema, { kv, ...(header && { header }) });
     },
     observe: (call) => observe(services, call),
     async resign({ leader }, call) {
-      const present = given(leader);
-      const header = await withUnknownFaults(() => resign(services, present, call));
+      const leaderKey = requireLeaderKey(leader);
+      const header = await withFaultsAsUnknown(() => resign(services, leaderKey, call));
       return create(ResignResponseSchema, { ...(header && { header }) });
     },
   };
 }
 
-function given(leader: LeaderKey | undefined): LeaderKey {
+function requireLeaderKey(leader: LeaderKey | undefined): LeaderKey {
   if (!leader) throw new RpcError(Code.UNKNOWN, '"leader" field must be provided');
   return leader;
 }
 
 async function campaign(
   services: QueueServices,
-  { name, lease: wanted, value }: CampaignRequest,
+  { name, lease: requestedLease, value }: CampaignRequest,
   call: CallContext,
 ): Promise<CampaignResponse> {
   const watches = new CallWatches(services.node, call);
   const prefix = queuePrefix(name);
-  const lease = await sessionLease(services, wanted, call);
-  const { key, createRevision, knownValue, header } = await enqueue(services, { prefix, lease, value }, call);
+  const lease = await sessionLease(services, requestedLease, call);
+  const { key, createRevision, existingValue, header } = await enqueue(services, { prefix, lease, value }, call);
   const leader = { name, key, rev: createRevision, lease };
   try {
-    if (knownValue && !equalBytes(knownValue, value)) await proclaim(services, { leader, value }, call);
-    await waitForTurn(services, prefix, createRevision - 1n, { call, watches });
+    if (existingValue && !equalBytes(existingValue, value)) await proclaim(services, { leader, value }, call);
+    await waitForPredecessors(services, prefix, createRevision - 1n, { call, watches });
   } catch (error) {
-    if (call.isCancelled) await takeBack(call, (afterwards) => resign(services, leader, afterwards));
+    if (call.isCancelled) await cleanUpAfterFailure(call, (cleanupCall) => resign(services, leader, cleanupCall));
     throw error;
   }
   return create(CampaignResponseSchema, { leader, ...(header && { header }) });
@@ -123,7 +123,7 @@ async function observe(services: QueueServices, call: StreamCall<LeaderRequest, 
   const watches = new CallWatches(services.node, call);
   for await (const { name } of call.requests) {
     try {
-      for (;;) await observeOne(services, queuePrefix(name), { call, watches });
+      for (;;) await observeLeader(services, queuePrefix(name), { call, watches });
     } catch (error) {
       if (error instanceof DomainError || error instanceof RpcError) return;
       throw error;
@@ -131,41 +131,45 @@ async function observe(services: QueueServices, call: StreamCall<LeaderRequest, 
   }
 }
 
-interface Observing {
+interface ObserveContext {
   readonly call: StreamCall<LeaderRequest, LeaderResponse>;
   readonly watches: CallWatches;
 }
 
 /** Tells of the present leader, or waits for one, and of all that it says until it leads no more. */
-async function observeOne(services: QueueServices, prefix: Uint8Array, { call, watches }: Observing): Promise<void> {
+async function observeLeader(
+  services: QueueServices,
+  prefix: Uint8Array,
+  { call, watches }: ObserveContext,
+): Promise<void> {
   const { node, kv } = services;
-  const { header, kvs } = await kv.range(firstOf(prefix), call);
+  const { header, kvs } = await kv.range(firstWaiterRequest(prefix), call);
   const revision = must(header).revision;
-  const [present] = kvs;
-  const tell = async (said: KeyValue, at: bigint): Promise<void> => {
-    const response = create(LeaderResponseSchema, { header: headerOf(node, Number(at)), kv: said });
+  const [currentLeader] = kvs;
+  const sendLeader = async (leaderKv: KeyValue, headerRevision: bigint): Promise<void> => {
+    const response = create(LeaderResponseSchema, { header: headerOf(node, Number(headerRevision)), kv: leaderKv });
     const memory = call.consumer?.memory;
-    const bytes = said.key.length + said.value.length;
-    if (memory?.hasRoom(bytes) === false) await memory.waitForRoom(bytes);
+    const bytes = leaderKv.key.length + leaderKv.value.length;
+    if (memory?.hasBudget(bytes) === false) await memory.waitForBudget(bytes);
     if (memory?.isClosed === true) throw new DomainError("canceled");
     memory?.reserve(bytes);
     if (!call.send(response)) await call.drained();
     memory?.reserve(0);
   };
-  const leader = present ?? (await firstPut(prefix, Number(revision), watches));
-  const from = present ? revision : leader.modRevision;
-  await tell(leader, from);
-  await watches.during({ key: leader.key, rangeEnd: new Uint8Array() }, Number(from) + 1, async (feed) => {
+  const leader = currentLeader ?? (await waitForFirstPut(prefix, Number(revision), watches));
+  const startRevision = currentLeader ? revision : leader.modRevision;
+  await sendLeader(leader, startRevision);
+  await watches.withFeed({ key: leader.key, rangeEnd: new Uint8Array() }, Number(startRevision) + 1, async (feed) => {
     for (;;) {
-      const { type, kv: said } = await feed.next();
+      const { type, kv: eventKv } = await feed.next();
       if (type === EventType.DELETE) return;
-      await tell(must(said), must(said).modRevision);
+      await sendLeader(must(eventKv), must(eventKv).modRevision);
     }
   });
 }
 
-function firstPut(prefix: Uint8Array, from: number, watches: CallWatches): Promise<KeyValue> {
-  return watches.during(queueRange(prefix), from, async (feed) => {
+function waitForFirstPut(prefix: Uint8Array, startRevision: number, watches: CallWatches): Promise<KeyValue> {
+  return watches.withFeed(queueRange(prefix), startRevision, async (feed) => {
     for (;;) {
       const { type, kv } = await feed.next();
       if (type === EventType.PUT) return must(kv);

@@ -7,11 +7,11 @@ import {
   queuePrefix,
   sessionLease,
   enqueue,
-  takeBack,
-  waitForTurn,
-  withUnknownFaults,
+  cleanUpAfterFailure,
+  waitForPredecessors,
+  withFaultsAsUnknown,
   type QueueServices,
-  type Place,
+  type QueueEntry,
 } from "./wait-queue.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
 
@@ -22,12 +22,12 @@ import { CallWatches } from "../watch/watch-feed.ts";
 export function lockService(services: QueueServices): Implementation<typeof Lock> {
   return {
     async lock(request, call) {
-      const { header, key } = await withUnknownFaults(() => lock(services, request, call));
+      const { header, key } = await withFaultsAsUnknown(() => lock(services, request, call));
       return create(LockResponseSchema, { key, ...(header && { header }) });
     },
     async unlock({ key }, call) {
-      const remove = create(DeleteRangeRequestSchema, { key });
-      const { header } = await withUnknownFaults(() => services.kv.deleteRange(remove, call));
+      const deleteRequest = create(DeleteRangeRequestSchema, { key });
+      const { header } = await withFaultsAsUnknown(() => services.kv.deleteRange(deleteRequest, call));
       return create(UnlockResponseSchema, { ...(header && { header }) });
     },
   };
@@ -41,20 +41,20 @@ async function lock(
   const watches = new CallWatches(services.node, call);
   const prefix = queuePrefix(name);
   const session = await sessionLease(services, lease, call);
-  const place = await enqueue(services, { prefix, lease: session, value: new Uint8Array() }, call);
-  if (!place.first || place.first.createRevision === place.createRevision) return place;
+  const entry = await enqueue(services, { prefix, lease: session, value: new Uint8Array() }, call);
+  if (!entry.first || entry.first.createRevision === entry.createRevision) return entry;
   try {
-    await waitForTurn(services, prefix, place.createRevision - 1n, { call, watches });
-    return await stillThere(services, place, call);
+    await waitForPredecessors(services, prefix, entry.createRevision - 1n, { call, watches });
+    return await requireKeyExists(services, entry, call);
   } catch (error) {
-    const remove = create(DeleteRangeRequestSchema, { key: place.key });
-    await takeBack(call, (afterwards) => services.kv.deleteRange(remove, afterwards));
+    const deleteRequest = create(DeleteRangeRequestSchema, { key: entry.key });
+    await cleanUpAfterFailure(call, (cleanupCall) => services.kv.deleteRange(deleteRequest, cleanupCall));
     throw error;
   }
 }
 
 /** The lease may have ended while its key stood in line. */
-async function stillThere({ kv }: QueueServices, { key }: Place, call: CallContext) {
+async function requireKeyExists({ kv }: QueueServices, { key }: QueueEntry, call: CallContext) {
   const { header, kvs } = await kv.range(create(RangeRequestSchema, { key }), call);
   if (kvs.length === 0) throw new RpcError(Code.UNKNOWN, "mutex: session is expired");
   return { header, key };

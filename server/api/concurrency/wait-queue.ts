@@ -38,12 +38,12 @@ export interface QueueServices {
 }
 
 /** A key that stands in line. */
-export interface Place {
+export interface QueueEntry {
   readonly key: Uint8Array;
   /** Whoever has the lowest is first. */
   readonly createRevision: bigint;
   /** What the key says, if it had been there before. */
-  readonly knownValue: Uint8Array | undefined;
+  readonly existingValue: Uint8Array | undefined;
   readonly header: ResponseHeader | undefined;
   /** Who is first. */
   readonly first: KeyValue | undefined;
@@ -66,52 +66,52 @@ export async function enqueue(
   { kv }: QueueServices,
   { prefix, lease, value }: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
   call: CallContext,
-): Promise<Place> {
+): Promise<QueueEntry> {
   const key = concatBytes([prefix, new TextEncoder().encode(lease.toString(16))]);
-  const first = { request: { case: "requestRange" as const, value: firstOf(prefix) } };
+  const first = { request: { case: "requestRange" as const, value: firstWaiterRequest(prefix) } };
   const txn = create(TxnRequestSchema, {
     compare: [isCreatedAt(key, 0n)],
     success: [{ request: { case: "requestPut", value: { key, value, lease } } }, first],
     failure: [{ request: { case: "requestRange", value: { key } } }, first],
   });
   const { header, succeeded, responses } = await kv.txn(txn, call);
-  const [known] = rangeIn(responses, 0);
+  const [existing] = rangeResultAt(responses, 0);
   return {
     key,
     header,
-    createRevision: succeeded ? must(header).revision : must(known).createRevision,
-    knownValue: succeeded ? undefined : must(known).value,
-    first: rangeIn(responses, 1)[0],
+    createRevision: succeeded ? must(header).revision : must(existing).createRevision,
+    existingValue: succeeded ? undefined : must(existing).value,
+    first: rangeResultAt(responses, 1)[0],
   };
 }
 
 /** Resolves when nobody is left who stood in line up to a revision. Rejects if the caller goes away. */
-export async function waitForTurn(
+export async function waitForPredecessors(
   { kv }: QueueServices,
   prefix: Uint8Array,
   maxCreateRevision: bigint,
   { call, watches }: { readonly call: CallContext; readonly watches: CallWatches },
 ): Promise<void> {
   for (;;) {
-    const before = create(RangeRequestSchema, {
+    const predecessorRequest = create(RangeRequestSchema, {
       ...queueRange(prefix),
       limit: 1n,
       sortTarget: SortTarget.CREATE,
       sortOrder: SortOrder.DESCEND,
       maxCreateRevision,
     });
-    const { header, kvs } = await kv.range(before, call);
-    const [last] = kvs;
-    if (!last) return;
-    const keys = { key: last.key, rangeEnd: new Uint8Array() };
-    await watches.during(keys, Number(must(header).revision), async (feed) => {
+    const { header, kvs } = await kv.range(predecessorRequest, call);
+    const [predecessor] = kvs;
+    if (!predecessor) return;
+    const keys = { key: predecessor.key, rangeEnd: new Uint8Array() };
+    await watches.withFeed(keys, Number(must(header).revision), async (feed) => {
       while ((await feed.next()).type !== EventType.DELETE);
     });
   }
 }
 
 /** Who leads a line: a range of its first key. */
-export function firstOf(prefix: Uint8Array): RangeRequest {
+export function firstWaiterRequest(prefix: Uint8Array): RangeRequest {
   const order = { limit: 1n, sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND };
   return create(RangeRequestSchema, { ...queueRange(prefix), ...order });
 }
@@ -134,13 +134,13 @@ function endOfPrefix(prefix: Uint8Array): Uint8Array {
   return end;
 }
 
-function rangeIn(responses: TxnResponse["responses"], position: number): readonly KeyValue[] {
+function rangeResultAt(responses: TxnResponse["responses"], position: number): readonly KeyValue[] {
   const response = responses[position]?.response;
   return response?.case === "responseRange" ? response.value.kvs : [];
 }
 
 /** In etcd these services are clients of their own server, so that every fault comes out as Unknown, under its text. */
-export async function withUnknownFaults<T>(run: () => T | Promise<T>): Promise<T> {
+export async function withFaultsAsUnknown<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run();
   } catch (error) {
@@ -154,15 +154,18 @@ export async function withUnknownFaults<T>(run: () => T | Promise<T>): Promise<T
  * Takes back what a call that failed has left, as far as that is possible: the lease takes the rest. That goes on in the
  * caller's name also when the call was cancelled, for which nothing else is begun any more.
  */
-export async function takeBack(call: CallContext, remove: (afterwards: CallContext) => unknown): Promise<void> {
-  const afterwards: CallContext = {
+export async function cleanUpAfterFailure(
+  call: CallContext,
+  remove: (cleanupCall: CallContext) => unknown,
+): Promise<void> {
+  const cleanupCall: CallContext = {
     metadata: (key) => call.metadata(key),
     peerCommonName: () => call.peerCommonName(),
     isCancelled: false,
     onCancelled: () => undefined,
   };
   try {
-    await remove(afterwards);
+    await remove(cleanupCall);
   } catch (error) {
     if (!(error instanceof DomainError)) throw error;
   }

@@ -5,8 +5,8 @@
 export class IntervalCounter {
   readonly #tree: Int32Array;
 
-  constructor(places: number) {
-    this.#tree = new Int32Array(places + 1);
+  constructor(size: number) {
+    this.#tree = new Int32Array(size + 1);
   }
 
   /** A range from `from` up to, not including, `to` comes (1) or goes (−1). */
@@ -15,14 +15,14 @@ export class IntervalCounter {
     this.#addFrom(to, -change);
   }
 
-  at(place: number): number {
+  at(position: number): number {
     let sum = 0;
-    for (let node = place + 1; node > 0; node -= node & -node) sum += this.#tree[node] as number;
+    for (let node = position + 1; node > 0; node -= node & -node) sum += this.#tree[node] as number;
     return sum;
   }
 
-  #addFrom(place: number, change: number): void {
-    for (let node = place + 1; node < this.#tree.length; node += node & -node) {
+  #addFrom(position: number, change: number): void {
+    for (let node = position + 1; node < this.#tree.length; node += node & -node) {
       this.#tree[node] = (this.#tree[node] as number) + change;
     }
   }

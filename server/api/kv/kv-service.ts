@@ -20,7 +20,7 @@ import type {
 import type { CallContext, Implementation } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
-import { completed, completeHeader } from "../header.ts";
+import { finalizeResponse, completeHeader } from "../header.ts";
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts";
 import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
@@ -32,18 +32,20 @@ export function kvService(
   access: Access,
   limits: { readonly maxTxnOps: number },
 ): Implementation<typeof KV> {
-  const rangeFor = (request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> => {
+  const authorizedRange = (request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> => {
     if (!access.isEnabled) return range(node, request, call);
     const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
-    return access.readFor(call, check, () => range(node, request, call));
+    return access.authorizedRead(call, check, () => range(node, request, call));
   };
   return {
     range(request, call) {
       refuseOnLearner(node, request.serializable);
       checkRange(request);
       return timed(node, "Range", () => {
-        const passing = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request));
-        return passing ? passing.then(() => rangeFor(request, call)) : rangeFor(request, call);
+        const consistencyWait = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request));
+        return consistencyWait
+          ? consistencyWait.then(() => authorizedRange(request, call))
+          : authorizedRange(request, call);
       });
     },
     rangeStream: (call) => rangeStream(node, access, call),
@@ -97,10 +99,10 @@ async function admitDeletion(
 /** Runs a range read and records its duration. */
 function range(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   const startMs = node.clock.monotonicMs();
-  return observing(
-    () => rangeNow(node, request, call),
-    (isAnswered) => {
-      node.tallies.apply.onRange(request, isAnswered, node.clock.monotonicMs() - startMs);
+  return observeOutcome(
+    () => executeRange(node, request, call),
+    (isSuccess) => {
+      node.stats.apply.onRange(request, isSuccess, node.clock.monotonicMs() - startMs);
     },
   );
 }
@@ -109,57 +111,57 @@ function range(node: Node, request: RangeRequest, call: CallContext): RangeRespo
 function timed<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
   if (!node.machine.compatibility.hasLatencyMetrics) return read();
   const startMs = node.clock.monotonicMs();
-  return observing(read, (isAnswered) => {
-    node.tallies.requests.observe(type, isAnswered, node.clock.monotonicMs() - startMs);
+  return observeOutcome(read, (isSuccess) => {
+    node.stats.requests.observe(type, isSuccess, node.clock.monotonicMs() - startMs);
   });
 }
 
-function observing<T>(read: () => T | Promise<T>, observe: (isAnswered: boolean) => void): T | Promise<T> {
+function observeOutcome<T>(read: () => T | Promise<T>, observe: (isSuccess: boolean) => void): T | Promise<T> {
   try {
-    const answer = read();
-    if (answer instanceof Promise) return observed(answer, observe);
+    const result = read();
+    if (result instanceof Promise) return observeAsyncOutcome(result, observe);
     observe(true);
-    return answer;
+    return result;
   } catch (error) {
     observe(false);
     throw error;
   }
 }
 
-async function observed<T>(answer: Promise<T>, observe: (isAnswered: boolean) => void): Promise<T> {
-  let isAnswered = false;
+async function observeAsyncOutcome<T>(pending: Promise<T>, observe: (isSuccess: boolean) => void): Promise<T> {
+  let isSuccess = false;
   try {
-    const result = await answer;
-    isAnswered = true;
+    const result = await pending;
+    isSuccess = true;
     return result;
   } finally {
-    observe(isAnswered);
+    observe(isSuccess);
   }
 }
 
-function rangeNow(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
+function executeRange(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
   // The fast path is skipped for a client that is not reading its responses, so that small responses wait too.
-  const point = call.consumer?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
-  return point ? completeHeader(node, point) : node.read(answerOf(node, request, call), call);
+  const pointResponse = call.consumer?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
+  return pointResponse ? completeHeader(node, pointResponse) : node.read(buildRangeResponse(node, request, call), call);
 }
 
-function* answerOf(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
+function* buildRangeResponse(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
   const { mvcc } = node.machine;
-  const answer = completeHeader(node, yield* readRange(mvcc, mvcc, request));
+  const response = completeHeader(node, yield* readRange(mvcc, mvcc, request));
   // JSON takes several times the size of the message, so over HTTP a response is counted with its copy.
-  yield* answer.encode(consumer?.copies === 1);
-  return answer;
+  yield* response.encode(consumer?.copies === 1);
+  return response;
 }
 
 async function readTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Txn"](request));
-  if (!access.isEnabled) return readTxnNow(node, request, call);
+  if (!access.isEnabled) return executeReadTxn(node, request, call);
   const check = (caller: Caller): void => checkTxnPermitted(node.machine, caller, request);
-  return access.readFor(call, check, () => readTxnNow(node, request, call));
+  return access.authorizedRead(call, check, () => executeReadTxn(node, request, call));
 }
 
-async function readTxnNow(node: Node, request: TxnRequest, call: CallContext): Promise<TxnResponse> {
+async function executeReadTxn(node: Node, request: TxnRequest, call: CallContext): Promise<TxnResponse> {
   refuseIfCorrupt(node);
-  return completed(node, await node.read(node.machine.readTxn(request), call), call);
+  return finalizeResponse(node, await node.read(node.machine.readTxn(request), call), call);
 }

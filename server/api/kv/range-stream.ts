@@ -2,8 +2,8 @@ import type { Caller } from "../../auth/caller.ts";
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
-import type { RangeAnswer } from "../../mvcc/range-answer.ts";
-import { RangePieces } from "../../mvcc/range-pieces.ts";
+import type { RangeWireResponse } from "../../mvcc/range-answer.ts";
+import { RangeChunks } from "../../mvcc/range-pieces.ts";
 import { StreamedRange } from "../../mvcc/streamed-range.ts";
 import type { Node } from "../../node/node.ts";
 import {
@@ -19,11 +19,11 @@ import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { completeHeader } from "../header.ts";
 import { checkRange } from "./kv-checks.ts";
-import { patientDrain } from "../patient-drain.ts";
+import { drainWithTimeout } from "../patient-drain.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 
 /** What two pieces take on their way: as records, and as messages. */
-const ROOM_BYTES = 4 * 1024 * 1024;
+const RESERVED_BYTES = 4 * 1024 * 1024;
 
 /** After this a stream gives way to a compaction: who takes a few bytes now and then would keep it waiting until the quota is full. */
 const MAX_HOLD_MS = 5 * 60 * 1000;
@@ -41,7 +41,7 @@ export async function rangeStream(node: Node, access: Access, call: RangeCall): 
     checkStreamable(request);
     await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/RangeStream"](request));
     const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
-    await access.readFor(call, check, () => sendPieces(node, request, call));
+    await access.authorizedRead(call, check, () => sendChunks(node, request, call));
     return;
   }
 }
@@ -56,44 +56,48 @@ function checkStreamable(request: RangeRequest): void {
   }
 }
 
-async function sendPieces(node: Node, request: RangeRequest, call: RangeCall): Promise<void> {
+async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): Promise<void> {
   refuseIfCorrupt(node);
   // For all pieces, since there are two at a time.
-  await node.makeRoom(call, ROOM_BYTES);
+  await node.reserveMemory(call, RESERVED_BYTES);
   const reads = node.holdReads();
-  const untilMs = node.clock.monotonicMs() + MAX_HOLD_MS;
+  const holdDeadlineMs = node.clock.monotonicMs() + MAX_HOLD_MS;
   const send = async (message: StreamedRange): Promise<void> => {
     if (call.isCancelled) throw new DomainError("canceled");
-    if (!call.send(message)) await patientDrain(call, node.clock);
+    if (!call.send(message)) await drainWithTimeout(call, node.clock);
     // It is being taken.
-    await node.makeRoom(call, 0);
-    if (reads.isInTheWay() && node.clock.monotonicMs() > untilMs) throw new DomainError("compacted");
+    await node.reserveMemory(call, 0);
+    if (reads.isBlockingOthers() && node.clock.monotonicMs() > holdDeadlineMs) throw new DomainError("compacted");
   };
-  const begun: Promise<StreamedRange>[] = [];
+  const inFlight: Promise<StreamedRange>[] = [];
   try {
     const { mvcc } = node.machine;
-    const pieces = new RangePieces(mvcc, mvcc, request);
-    while (!pieces.isOver) {
-      const { read } = await reads.run(pieces.next(), call);
-      const message = reads.run(messageOf(node, request, read), call);
+    const chunks = new RangeChunks(mvcc, mvcc, request);
+    while (!chunks.isDone) {
+      const { read } = await reads.run(chunks.next(), call);
+      const message = reads.run(buildChunkMessage(node, request, read), call);
       // Its failure is met when it is its turn.
       message.catch(() => undefined);
       // LevelDB reads this piece while the one before is put together and sent.
-      if (begun.push(message) > 1) await send(await must(begun.splice(0, 1)[0]));
+      if (inFlight.push(message) > 1) await send(await must(inFlight.splice(0, 1)[0]));
     }
-    await send(await must(begun[0]));
+    await send(await must(inFlight[0]));
   } finally {
-    await Promise.allSettled(begun);
+    await Promise.allSettled(inFlight);
     reads.release();
   }
 }
 
-function* messageOf(node: Node, request: RangeRequest, read: Fetching<RangeAnswer>): Fetching<StreamedRange> {
+function* buildChunkMessage(
+  node: Node,
+  request: RangeRequest,
+  read: Fetching<RangeWireResponse>,
+): Fetching<StreamedRange> {
   const startMs = node.clock.monotonicMs();
-  const piece = yield* read;
+  const chunk = yield* read;
   // Only the last one has a header.
-  const message = new StreamedRange(piece.header ? completeHeader(node, piece) : piece);
+  const message = new StreamedRange(chunk.header ? completeHeader(node, chunk) : chunk);
   yield* message.encode();
-  node.tallies.apply.onRange(request, true, node.clock.monotonicMs() - startMs);
+  node.stats.apply.onRange(request, true, node.clock.monotonicMs() - startMs);
   return message;
 }

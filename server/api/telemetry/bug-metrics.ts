@@ -5,7 +5,7 @@ import type { Metrics } from "../../ports/metrics.ts";
  * it is suited to an alert.
  */
 export function registerBugMetrics(guard: { readonly bugs: number }, metrics: Metrics): void {
-  metrics.counterOf(
+  metrics.counterFunc(
     "kvorum_bugs_total",
     "The total number of requests, streams and connections that were aborted because of a bug.",
     () => guard.bugs,

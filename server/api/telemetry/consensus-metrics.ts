@@ -4,25 +4,25 @@ import type { Metrics } from "../../ports/metrics.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import { faultStatus } from "../../rpc/fault-status.ts";
 import { alarmName } from "../admin/alarm-name.ts";
-import { registerRows, seriesOf, type MetricRow } from "./metric-rows.ts";
+import { registerRows, seriesIfObserved, type MetricRow } from "./metric-rows.ts";
 
 /** Registers the Raft metrics: leadership, proposed, committed and applied entries, and apply and range latency. */
 export function registerConsensusMetrics(node: Node, metrics: Metrics): void {
-  const { apply } = node.tallies;
+  const { apply } = node.stats;
   registerRows(metrics, { counters: counters(node), gauges: gauges(node) });
-  metrics.histogramOf("etcd_server_apply_duration_seconds", "Time to apply a request from the Raft log.", () =>
+  metrics.histogramFunc("etcd_server_apply_duration_seconds", "Time to apply a request from the Raft log.", () =>
     apply.operations.flatMap(({ operation, succeeded, failed }) => [
-      ...seriesOf({ op: operation, success: "true", version: "v3" }, succeeded),
-      ...seriesOf({ op: operation, success: "false", version: "v3" }, failed),
+      ...seriesIfObserved({ op: operation, success: "true", version: "v3" }, succeeded),
+      ...seriesIfObserved({ op: operation, success: "false", version: "v3" }, failed),
     ]),
   );
-  metrics.histogramOf("etcd_server_range_duration_seconds", "Time to execute a range request.", () => [
-    ...seriesOf({ success: "true" }, apply.rangeSucceeded),
-    ...seriesOf({ success: "false" }, apply.rangeFailed),
+  metrics.histogramFunc("etcd_server_range_duration_seconds", "Time to execute a range request.", () => [
+    ...seriesIfObserved({ success: "true" }, apply.rangeSucceeded),
+    ...seriesIfObserved({ success: "false" }, apply.rangeFailed),
   ]);
 }
 
-function counters({ leadership, tallies: { consensus, apply, log } }: Node): readonly MetricRow[] {
+function counters({ leadership, stats: { consensus, apply, log } }: Node): readonly MetricRow[] {
   return [
     ["etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => leadership.changes],
     [
@@ -45,7 +45,11 @@ function counters({ leadership, tallies: { consensus, apply, log } }: Node): rea
       "The total number of heartbeats that this leader sent late, usually because its event loop or disk is overloaded.",
       () => log.lateHeartbeats,
     ],
-    ["etcd_server_slow_apply_total", "The total number of requests that were slow to apply or read.", () => apply.slow],
+    [
+      "etcd_server_slow_apply_total",
+      "The total number of requests that were slow to apply or read.",
+      () => apply.slowCount,
+    ],
     [
       "etcd_server_learner_promote_successes",
       "The total number of successful learner promotions while this member is leader.",
@@ -64,7 +68,7 @@ function counters({ leadership, tallies: { consensus, apply, log } }: Node): rea
 }
 
 function gauges(node: Node): readonly MetricRow[] {
-  const { consensus } = node.tallies;
+  const { consensus } = node.stats;
   return [
     [
       "etcd_server_has_leader",

@@ -4,9 +4,9 @@ import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** Registers the disk metrics: WAL writes and syncs, store commits, defragmentation and snapshots. */
-export function registerDiskMetrics({ tallies: { disk, log } }: Node, metrics: Metrics): void {
+export function registerDiskMetrics({ stats: { disk, log } }: Node, metrics: Metrics): void {
   // Parts of a commit, and of a snapshot, that there are none of: names for whoever asks for them.
-  const never = new Distribution(doublingBounds(0.001, 14));
+  const emptyDistribution = new Distribution(doublingBounds(0.001, 14));
   registerRows(metrics, {
     gauges: [
       ["etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.", () => log.walBytes],
@@ -32,12 +32,12 @@ export function registerDiskMetrics({ tallies: { disk, log } }: Node, metrics: M
       [
         "etcd_debugging_disk_backend_commit_rebalance_duration_seconds",
         "Always empty, because LevelDB does not rebalance a tree.",
-        never,
+        emptyDistribution,
       ],
       [
         "etcd_debugging_disk_backend_commit_spill_duration_seconds",
         "Always empty, because LevelDB does not spill pages.",
-        never,
+        emptyDistribution,
       ],
       ["etcd_disk_backend_defrag_duration_seconds", "Time to defragment the store.", disk.defragSeconds],
       [
@@ -68,7 +68,7 @@ export function registerDiskMetrics({ tallies: { disk, log } }: Node, metrics: M
       [
         "etcd_debugging_snap_save_marshalling_duration_seconds",
         "Always empty, because a local snapshot is only a marker in the WAL.",
-        never,
+        emptyDistribution,
       ],
     ],
   });

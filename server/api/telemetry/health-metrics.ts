@@ -3,7 +3,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** Registers the metrics that report the results of health checks. */
-export function registerHealthMetrics({ tallies: { health } }: Node, metrics: Metrics): void {
+export function registerHealthMetrics({ stats: { health } }: Node, metrics: Metrics): void {
   registerRows(metrics, {
     counters: [
       ["etcd_server_health_success", "The total number of successful health checks", () => health.successes],

@@ -21,18 +21,18 @@ export function registerIdentityMetrics(node: Node, metrics: Metrics, { runtime,
       [
         "etcd_server_version",
         "Which version is running. 1 for 'server_version' label with current version.",
-        one({ server_version: node.machine.compatibility.version }),
+        infoGauge({ server_version: node.machine.compatibility.version }),
       ],
       [
         "etcd_server_go_version",
         "The server's runtime, which is Node.js instead of Go. Always 1, with " +
           "the version in the 'server_go_version' label.",
-        one({ server_go_version: runtime }),
+        infoGauge({ server_go_version: runtime }),
       ],
       [
         "etcd_server_id",
         "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.",
-        one({ server_id: hexId(node.selfId) }),
+        infoGauge({ server_id: hexId(node.selfId) }),
       ],
       [
         "etcd_cluster_version",
@@ -45,12 +45,12 @@ export function registerIdentityMetrics(node: Node, metrics: Metrics, { runtime,
         () => features.map(({ name, stage, isEnabled }) => ({ labels: { name, stage }, value: Number(isEnabled) })),
       ],
       ["etcd_network_known_peers", "The current number of known peers.", () => knownPeers(node)],
-      ["kvorum_build_info", "The running release of Kvorum.", one({ version: KVORUM_VERSION })],
+      ["kvorum_build_info", "The running release of Kvorum.", infoGauge({ version: KVORUM_VERSION })],
     ],
   });
 }
 
-function one(labels: Readonly<Record<string, string>>) {
+function infoGauge(labels: Readonly<Record<string, string>>) {
   return () => [{ labels, value: 1 }];
 }
 

@@ -6,7 +6,7 @@ import { registerRows, type MetricRow } from "./metric-rows.ts";
 
 /** Registers the key-value store's metrics: operation counts, sizes, revisions, compaction, hashing and watchers. */
 export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
-  const { mvcc, compaction, hash, watches } = node.tallies;
+  const { mvcc, compaction, hash, watches } = node.stats;
   registerRows(metrics, {
     counters: [
       ["etcd_mvcc_range_total", "Total number of ranges seen by this member.", () => mvcc.ranges],
@@ -66,7 +66,7 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
 }
 
 /** -1 where there is none, as etcd tells it. */
-function quotaOf({ config: { quotaBytes } }: Node): number {
+function reportedQuotaBytes({ config: { quotaBytes } }: Node): number {
   if (quotaBytes < 0) return -1;
   return quotaBytes === 0 ? DEFAULT_QUOTA_BYTES : quotaBytes;
 }
@@ -74,7 +74,7 @@ function quotaOf({ config: { quotaBytes } }: Node): number {
 /** A snapshot replaces the machine, so it is asked anew each time. */
 function sizes(node: Node): readonly MetricRow[] {
   return [
-    ["etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", () => quotaOf(node)],
+    ["etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", () => reportedQuotaBytes(node)],
     [
       "etcd_mvcc_db_total_size_in_bytes",
       "Total size of the underlying database physically allocated in bytes.",
@@ -101,7 +101,7 @@ function sizes(node: Node): readonly MetricRow[] {
     [
       "etcd_debugging_mvcc_total_put_size_in_bytes",
       "The total size of put kv pairs seen by this member.",
-      () => node.tallies.mvcc.putBytes,
+      () => node.stats.mvcc.putBytes,
     ],
     ["etcd_debugging_auth_revision", "The current revision of auth store.", () => node.machine.auth.revision],
   ];

@@ -1,15 +1,15 @@
 import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
-import { registerRows, seriesOf } from "./metric-rows.ts";
+import { registerRows, seriesIfObserved } from "./metric-rows.ts";
 
 const SEND_LOOP = "etcd_debugging_server_watch_send_loop";
 
 /** Registers the latency histograms that etcd 3.7 added, for requests and for sending watch responses. */
-export function registerLatencyMetrics({ tallies: { requests, watchSending } }: Node, metrics: Metrics): void {
-  metrics.histogramOf("etcd_server_request_duration_seconds", "Duration of requests, by type.", () =>
+export function registerLatencyMetrics({ stats: { requests, watchSending } }: Node, metrics: Metrics): void {
+  metrics.histogramFunc("etcd_server_request_duration_seconds", "Duration of requests, by type.", () =>
     requests.all.flatMap(({ operation: type, succeeded, failed }) => [
-      ...seriesOf({ success: "true", type }, succeeded),
-      ...seriesOf({ success: "false", type }, failed),
+      ...seriesIfObserved({ success: "true", type }, succeeded),
+      ...seriesIfObserved({ success: "false", type }, failed),
     ]),
   );
   const { eventsSeconds, perEventSeconds, controlSeconds, progressSeconds } = watchSending;

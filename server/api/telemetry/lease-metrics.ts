@@ -3,7 +3,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** Registers the lease metrics: grants, revocations, renewals, expirations and TTLs. */
-export function registerLeaseMetrics({ tallies: { leases } }: Node, metrics: Metrics): void {
+export function registerLeaseMetrics({ stats: { leases } }: Node, metrics: Metrics): void {
   registerRows(metrics, {
     counters: [
       ["etcd_debugging_lease_granted_total", "The total number of granted leases.", () => leases.granted],

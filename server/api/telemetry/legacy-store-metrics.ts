@@ -12,8 +12,8 @@ export function registerLegacyStoreMetrics(metrics: Metrics, { hasV2StoreMetrics
   if (hasV2StoreMetrics) {
     registerRows(metrics, {
       counters: [
-        ["etcd_debugging_store_reads_total", NO_STORE, never("getRecursive")],
-        ["etcd_debugging_store_writes_total", NO_STORE, never("set")],
+        ["etcd_debugging_store_reads_total", NO_STORE, zeroSeries("getRecursive")],
+        ["etcd_debugging_store_writes_total", NO_STORE, zeroSeries("set")],
       ],
     });
   }
@@ -26,6 +26,6 @@ export function registerLegacyStoreMetrics(metrics: Metrics, { hasV2StoreMetrics
   });
 }
 
-function never(action: string) {
+function zeroSeries(action: string) {
   return () => [{ labels: { action }, value: 0 }];
 }

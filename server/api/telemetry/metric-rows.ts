@@ -1,8 +1,8 @@
 import type { Distribution } from "../../base/distribution.ts";
-import type { LabelledDistribution, LabelledValue, Metrics } from "../../ports/metrics.ts";
+import type { LabeledDistribution, LabeledValue, Metrics } from "../../ports/metrics.ts";
 
 /** One row in a table of metrics: the name, the help text, and a function that reads the value at each scrape. */
-export type MetricRow = readonly [name: string, help: string, read: () => number | readonly LabelledValue[]];
+export type MetricRow = readonly [name: string, help: string, read: () => number | readonly LabeledValue[]];
 
 /** The same for a histogram without labels. */
 export type HistogramRow = readonly [name: string, help: string, distribution: Distribution];
@@ -17,16 +17,16 @@ export function registerRows(
   },
 ): void {
   const { counters = [], gauges = [], histograms = [] } = rows;
-  for (const [name, help, read] of counters) metrics.counterOf(name, help, read);
-  for (const [name, help, read] of gauges) metrics.gaugeOf(name, help, read);
+  for (const [name, help, read] of counters) metrics.counterFunc(name, help, read);
+  for (const [name, help, read] of gauges) metrics.gaugeFunc(name, help, read);
   for (const [name, help, distribution] of histograms)
-    metrics.histogramOf(name, help, () => [{ labels: {}, distribution }]);
+    metrics.histogramFunc(name, help, () => [{ labels: {}, distribution }]);
 }
 
 /** A series is there from its first observation on. */
-export function seriesOf(
-  labels: LabelledDistribution["labels"],
-  distribution: LabelledDistribution["distribution"],
-): readonly LabelledDistribution[] {
+export function seriesIfObserved(
+  labels: LabeledDistribution["labels"],
+  distribution: LabeledDistribution["distribution"],
+): readonly LabeledDistribution[] {
   return distribution.count > 0 ? [{ labels, distribution }] : [];
 }

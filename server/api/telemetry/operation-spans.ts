@@ -13,7 +13,7 @@ import type {
   WatchRequest,
   WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
-import { firstKeyOf } from "../watch/watch-stream.ts";
+import { watchStartKey } from "../watch/watch-stream.ts";
 
 /** Of a key in a span. Thousands of spans may wait for a collector, and a key may have a megabyte. */
 const MAX_KEY_BYTES = 1024;
@@ -24,7 +24,7 @@ export interface OperationSpan {
   /** Undefined: this request has no span. */
   attributes(request: unknown): SpanAttributes | undefined;
   /** Whether a message of a stream answers the oldest request that has a span. Without this, spans end with their call. */
-  isAnswer?(response: unknown): boolean;
+  endsSpan?(response: unknown): boolean;
 }
 
 /**
@@ -32,43 +32,51 @@ export interface OperationSpan {
  * (etcdserver/v3_server.go, v3rpc/watch.go).
  */
 export const OPERATION_SPANS: Readonly<Record<string, OperationSpan>> = {
-  "/etcdserverpb.KV/Range": { name: "range", attributes: ofRange },
-  "/etcdserverpb.KV/RangeStream": { name: "range_streaming", attributes: ofRangeStream },
-  "/etcdserverpb.KV/Put": { name: "put", attributes: ({ key }: PutRequest) => ({ key: textOf(key) }) },
-  "/etcdserverpb.KV/DeleteRange": { name: "delete_range", attributes: ofKeys },
-  "/etcdserverpb.KV/Txn": { name: "txn", attributes: ofTxn },
+  "/etcdserverpb.KV/Range": { name: "range", attributes: rangeAttributes },
+  "/etcdserverpb.KV/RangeStream": { name: "range_streaming", attributes: rangeStreamAttributes },
+  "/etcdserverpb.KV/Put": { name: "put", attributes: ({ key }: PutRequest) => ({ key: keyToString(key) }) },
+  "/etcdserverpb.KV/DeleteRange": { name: "delete_range", attributes: keyRangeAttributes },
+  "/etcdserverpb.KV/Txn": { name: "txn", attributes: txnAttributes },
   "/etcdserverpb.KV/Compact": {
     name: "compact",
-    attributes: ({ physical, revision }: CompactionRequest) => ({ is_physical: physical, rev: numberOf(revision) }),
+    attributes: ({ physical, revision }: CompactionRequest) => ({
+      is_physical: physical,
+      rev: toAttributeValue(revision),
+    }),
   },
   "/etcdserverpb.Lease/LeaseGrant": {
     name: "lease_grant",
-    attributes: ({ ID, TTL }: LeaseGrantRequest) => ({ id: numberOf(ID), ttl: numberOf(TTL) }),
+    attributes: ({ ID, TTL }: LeaseGrantRequest) => ({ id: toAttributeValue(ID), ttl: toAttributeValue(TTL) }),
   },
-  "/etcdserverpb.Lease/LeaseRevoke": { name: "lease_revoke", attributes: ofLease },
-  "/etcdserverpb.Lease/LeaseKeepAlive": { name: "lease_renew", attributes: ofLease, isAnswer: () => true },
+  "/etcdserverpb.Lease/LeaseRevoke": { name: "lease_revoke", attributes: leaseAttributes },
+  "/etcdserverpb.Lease/LeaseKeepAlive": { name: "lease_renew", attributes: leaseAttributes, endsSpan: () => true },
   "/etcdserverpb.Watch/Watch": {
     name: "watch",
-    attributes: ofWatch,
-    isAnswer: ({ created }: WatchResponse) => created,
+    attributes: watchAttributes,
+    endsSpan: ({ created }: WatchResponse) => created,
   },
 };
 
-function ofKeys({ key, rangeEnd }: DeleteRangeRequest | RangeRequest): SpanAttributes {
-  return { range_begin: textOf(key), range_end: textOf(rangeEnd) };
+function keyRangeAttributes({ key, rangeEnd }: DeleteRangeRequest | RangeRequest): SpanAttributes {
+  return { range_begin: keyToString(key), range_end: keyToString(rangeEnd) };
 }
 
-function ofRangeStream(request: RangeRequest): SpanAttributes {
+function rangeStreamAttributes(request: RangeRequest): SpanAttributes {
   const { revision, limit, countOnly } = request;
-  return { ...ofKeys(request), rev: numberOf(revision), limit: numberOf(limit), count_only: countOnly };
+  return {
+    ...keyRangeAttributes(request),
+    rev: toAttributeValue(revision),
+    limit: toAttributeValue(limit),
+    count_only: countOnly,
+  };
 }
 
-function ofRange(request: RangeRequest): SpanAttributes {
-  return { ...ofRangeStream(request), keys_only: request.keysOnly };
+function rangeAttributes(request: RangeRequest): SpanAttributes {
+  return { ...rangeStreamAttributes(request), keys_only: request.keysOnly };
 }
 
-function ofLease({ ID }: LeaseRevokeRequest | LeaseKeepAliveRequest): SpanAttributes {
-  return { id: numberOf(ID) };
+function leaseAttributes({ ID }: LeaseRevokeRequest | LeaseKeepAliveRequest): SpanAttributes {
+  return { id: toAttributeValue(ID) };
 }
 
 const OPERATION_TYPES = {
@@ -78,15 +86,15 @@ const OPERATION_TYPES = {
   requestTxn: "txn",
 } as const;
 
-function ofTxn(txn: TxnRequest): SpanAttributes {
+function txnAttributes(txn: TxnRequest): SpanAttributes {
   const { compare, success, failure } = txn;
   const first = success.find(({ request }) => request.case !== undefined)?.request.case;
   const put = success.find(({ request }) => request.case === "requestPut")?.request;
   return {
-    compare_first_key: textOf(compare.find(({ key }) => key.length > 0)?.key),
-    success_first_key: textOf(success.map(keyOf).find((key) => key !== undefined && key.length > 0)),
+    compare_first_key: keyToString(compare.find(({ key }) => key.length > 0)?.key),
+    success_first_key: keyToString(success.map(keyOf).find((key) => key !== undefined && key.length > 0)),
     success_first_type: first === undefined ? "" : OPERATION_TYPES[first],
-    success_first_lease: put?.case === "requestPut" ? numberOf(put.value.lease) : -1,
+    success_first_lease: put?.case === "requestPut" ? toAttributeValue(put.value.lease) : -1,
     compare_len: compare.length,
     success_len: success.length,
     failure_len: failure.length,
@@ -98,24 +106,24 @@ function keyOf({ request }: RequestOp): Uint8Array | undefined {
   return request.case === "requestTxn" ? undefined : request.value?.key;
 }
 
-function ofWatch({ requestUnion }: WatchRequest): SpanAttributes | undefined {
+function watchAttributes({ requestUnion }: WatchRequest): SpanAttributes | undefined {
   if (requestUnion.case !== "createRequest") return undefined;
   const { rangeEnd, startRevision, progressNotify, prevKv, fragment } = requestUnion.value;
   return {
-    key: textOf(firstKeyOf(requestUnion.value)),
-    range_end: textOf(rangeEnd),
-    start_rev: numberOf(startRevision),
+    key: keyToString(watchStartKey(requestUnion.value)),
+    range_end: keyToString(rangeEnd),
+    start_rev: toAttributeValue(startRevision),
     progress_notify: progressNotify,
     prev_kv: prevKv,
     fragment,
   };
 }
 
-function textOf(key: Uint8Array = new Uint8Array()): string {
+function keyToString(key: Uint8Array = new Uint8Array()): string {
   return Buffer.from(key.subarray(0, MAX_KEY_BYTES)).toString();
 }
 
 /** OpenTelemetry's library takes no bigint, so what a number would round, such as most ids of leases, is a decimal text. */
-function numberOf(value: bigint): number | string {
+function toAttributeValue(value: bigint): number | string {
   return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
 }

@@ -3,7 +3,7 @@ import { Fifo } from "../../base/fifo.ts";
 import type { Span, SpanAttributes, Tracer } from "../../ports/tracer.ts";
 import { statusOf } from "../../rpc/fault-status.ts";
 import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
-import { BUG, Code, type Status } from "../../rpc/status.ts";
+import { INTERNAL_ERROR_STATUS, Code, type Status } from "../../rpc/status.ts";
 import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 
@@ -11,7 +11,7 @@ import { WrappedStream } from "../wrapped-stream.ts";
 const MAX_OPEN_SPANS = 16;
 
 /** What marks the span of a server as failed; other codes are the client's fault (OpenTelemetry's conventions for gRPC). */
-const FAILURES: ReadonlySet<number> = new Set([
+const SERVER_ERROR_CODES: ReadonlySet<number> = new Set([
   Code.UNKNOWN,
   Code.DEADLINE_EXCEEDED,
   Code.UNIMPLEMENTED,
@@ -48,7 +48,7 @@ export function traceCalls(
           const trace = begin(call);
           if (!trace) return handle(request, call);
           trace.onRequest(request);
-          return trace.during(call, () => handle(request, call));
+          return trace.run(call, () => handle(request, call));
         },
       };
     }
@@ -57,7 +57,7 @@ export function traceCalls(
       ...method,
       handle: (call: StreamCall<unknown, unknown>) => {
         const trace = begin(call);
-        return trace ? trace.during(call, () => handle(new TracedStream(call, trace))) : handle(call);
+        return trace ? trace.run(call, () => handle(new TracedStream(call, trace))) : handle(call);
       },
     };
   });
@@ -69,7 +69,7 @@ class CallTrace {
   readonly #method: BoundMethod;
   readonly #compatibility: Compatibility;
   readonly #operation: OperationSpan | undefined;
-  readonly #open = new Fifo<Span>();
+  readonly #openSpans = new Fifo<Span>();
 
   constructor(span: Span, method: BoundMethod, compatibility: Compatibility) {
     this.#span = span;
@@ -81,26 +81,26 @@ class CallTrace {
   onRequest(request: unknown): void {
     const attributes = this.#operation?.attributes(request);
     if (!this.#operation || !attributes) return;
-    if (this.#open.length === MAX_OPEN_SPANS) this.#open.take()?.end();
-    this.#open.push(this.#span.begin(this.#operation.name, attributes));
+    if (this.#openSpans.length === MAX_OPEN_SPANS) this.#openSpans.take()?.end();
+    this.#openSpans.push(this.#span.begin(this.#operation.name, attributes));
   }
 
   onResponse(response: unknown): void {
-    if (this.#operation?.isAnswer?.(response)) this.#open.take()?.end();
+    if (this.#operation?.endsSpan?.(response)) this.#openSpans.take()?.end();
   }
 
   /** All spans end with the handler. */
-  async during<T>(call: CallContext, handle: () => T): Promise<Awaited<T>> {
+  async run<T>(call: CallContext, handle: () => T): Promise<Awaited<T>> {
     let status: Status = { code: Code.OK, message: "" };
     try {
       return await handle();
     } catch (error) {
-      status = statusOf(error) ?? BUG;
+      status = statusOf(error) ?? INTERNAL_ERROR_STATUS;
       throw error;
     } finally {
       const code = call.isCancelled ? Code.CANCELED : status.code;
-      while (this.#open.length > 0) this.#open.take()?.end();
-      this.#span.end(this.#attributes(code), FAILURES.has(code) ? status.message : undefined);
+      while (this.#openSpans.length > 0) this.#openSpans.take()?.end();
+      this.#span.end(this.#attributes(code), SERVER_ERROR_CODES.has(code) ? status.message : undefined);
     }
   }
 
@@ -124,7 +124,7 @@ class TracedStream extends WrappedStream {
   constructor(call: StreamCall<unknown, unknown>, trace: CallTrace) {
     super(call);
     this.#trace = trace;
-    this.requests = this.#seen(call.requests);
+    this.requests = this.#traceRequests(call.requests);
   }
 
   override send(message: unknown): boolean {
@@ -132,7 +132,7 @@ class TracedStream extends WrappedStream {
     return super.send(message);
   }
 
-  async *#seen(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
+  async *#traceRequests(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
     for await (const request of requests) {
       this.#trace.onRequest(request);
       yield request;

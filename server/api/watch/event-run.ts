@@ -1,7 +1,7 @@
 import type { Revision } from "../../base/ids.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import { bytesIn } from "./watch-bytes.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
 import { MAX_MERGED_BYTES } from "./watch-sender.ts";
 
 /** Revisions that go into one response when a watcher has much to catch up with (etcd's watchBatchMaxRevs). */
@@ -20,36 +20,38 @@ export class EventRun {
   readonly eventCount: number;
   /** What it takes while it waits, as an estimate. */
   readonly bytes: number;
-  readonly #revisions: number;
-  readonly #before: EventRun | undefined;
-  readonly #last: readonly Event[];
+  readonly #revisionCount: number;
+  readonly #previous: EventRun | undefined;
+  readonly #lastEvents: readonly Event[];
 
-  constructor(before: EventRun | undefined, events: readonly Event[], revision: Revision) {
+  constructor(previous: EventRun | undefined, events: readonly Event[], revision: Revision) {
     this.revision = revision;
-    this.eventCount = (before?.eventCount ?? 0) + events.length;
-    this.bytes = (before?.bytes ?? 0) + RUN_BYTES + bytesIn(events);
-    this.#revisions = before ? before.#revisions + 1 : 1;
-    this.#before = before;
-    this.#last = events;
+    this.eventCount = (previous?.eventCount ?? 0) + events.length;
+    this.bytes = (previous?.bytes ?? 0) + RUN_BYTES + totalEventBytes(events);
+    this.#revisionCount = previous ? previous.#revisionCount + 1 : 1;
+    this.#previous = previous;
+    this.#lastEvents = events;
   }
 
   /** Whether this is more than a response should have: nothing can be added then. */
   get isLarge(): boolean {
     return (
-      this.#revisions > MAX_MERGED_REVISIONS || this.bytes > MAX_MERGED_BYTES || this.eventCount > MAX_EVENTS_AT_ONCE
+      this.#revisionCount > MAX_MERGED_REVISIONS ||
+      this.bytes > MAX_MERGED_BYTES ||
+      this.eventCount > MAX_EVENTS_AT_ONCE
     );
   }
 
   /** All of them, oldest first. The list is not kept: a longer run would hold it, and its encoding, without counting either. */
   events(): readonly Event[] {
-    if (!this.#before) return this.#last;
-    const parts = [this.#last];
-    for (let run: EventRun | undefined = this.#before; run; run = run.#before) parts.push(run.#last);
+    if (!this.#previous) return this.#lastEvents;
+    const parts = [this.#lastEvents];
+    for (let run: EventRun | undefined = this.#previous; run; run = run.#previous) parts.push(run.#lastEvents);
     return parts.toReversed().flat();
   }
 
   /** Whether this was made of these. */
-  isMadeOf(before: EventRun | undefined, events: readonly Event[]): boolean {
-    return this.#last === events && this.#before === before;
+  isMadeOf(previous: EventRun | undefined, events: readonly Event[]): boolean {
+    return this.#lastEvents === events && this.#previous === previous;
   }
 }

@@ -1,7 +1,7 @@
 import type { CallMemory } from "../../memory/call-memory.ts";
-import { copyBehind } from "../../mvcc/history-events.ts";
+import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import { bytesIn, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
+import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 
 /** The streams that hold the events of a revision. The first of them answers for these. */
 const holders = new WeakMap<object, Set<HeldRevisions>>();
@@ -22,44 +22,45 @@ export class HeldRevisions {
   }
 
   add(events: readonly Event[]): void {
-    const behind = copyBehind(events);
-    const copy = behind ?? events;
-    const known = this.#copies.get(copy);
-    if (known) {
-      known.watchers++;
+    const sharedCopy = sharedRevisionCopy(events);
+    const copy = sharedCopy ?? events;
+    const existing = this.#copies.get(copy);
+    if (existing) {
+      existing.watchers++;
       return;
     }
-    const bytes = (behind?.bytes ?? bytesIn(events)) + (behind?.eventCount ?? events.length) * EVENT_OBJECT_BYTES;
+    const bytes =
+      (sharedCopy?.bytes ?? totalEventBytes(events)) + (sharedCopy?.eventCount ?? events.length) * EVENT_OBJECT_BYTES;
     this.#copies.set(copy, { bytes, watchers: 1 });
-    const all = holders.get(copy) ?? new Set();
-    holders.set(copy, all.add(this));
-    if (all.size === 1) this.#answerFor(bytes);
+    const streams = holders.get(copy) ?? new Set();
+    holders.set(copy, streams.add(this));
+    if (streams.size === 1) this.#charge(bytes);
   }
 
   /** Those that were not added are passed over. */
   remove(events: readonly Event[]): void {
-    const copy = copyBehind(events) ?? events;
-    const known = this.#copies.get(copy);
-    if (known && --known.watchers === 0) this.#letGo(copy, known.bytes);
+    const copy = sharedRevisionCopy(events) ?? events;
+    const existing = this.#copies.get(copy);
+    if (existing && --existing.watchers === 0) this.#release(copy, existing.bytes);
   }
 
   clear(): void {
-    for (const [copy, { bytes }] of this.#copies) this.#letGo(copy, bytes);
+    for (const [copy, { bytes }] of this.#copies) this.#release(copy, bytes);
   }
 
-  #letGo(copy: object, bytes: number): void {
+  #release(copy: object, bytes: number): void {
     this.#copies.delete(copy);
-    const all = holders.get(copy);
-    const wasFirst = all?.values().next().value === this;
-    all?.delete(this);
+    const streams = holders.get(copy);
+    const wasFirst = streams?.values().next().value === this;
+    streams?.delete(this);
     if (!wasFirst) return;
-    this.#answerFor(-bytes);
-    const next = all?.values().next().value;
-    if (next) next.#answerFor(bytes);
+    this.#charge(-bytes);
+    const next = streams?.values().next().value;
+    if (next) next.#charge(bytes);
   }
 
-  #answerFor(more: number): void {
-    this.#bytes += more;
+  #charge(deltaBytes: number): void {
+    this.#bytes += deltaBytes;
     this.#memory?.setBacklog(this.#bytes);
   }
 }

@@ -4,15 +4,15 @@ import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
 export const EVENT_OBJECT_BYTES = 300;
 
 /** Lists that are so long may go to many watchers, and are added up once. */
-const REMEMBERED_FROM = 16;
-const knownBytes = new WeakMap<readonly Event[], number>();
+const MIN_CACHED_EVENTS = 16;
+const cachedBytes = new WeakMap<readonly Event[], number>();
 
 /** Estimates the memory, in bytes, that queued watch events use. */
-export function bytesIn(events: readonly Event[]): number {
-  const known = events.length < REMEMBERED_FROM ? undefined : knownBytes.get(events);
-  if (known !== undefined) return known;
+export function totalEventBytes(events: readonly Event[]): number {
+  const cached = events.length < MIN_CACHED_EVENTS ? undefined : cachedBytes.get(events);
+  if (cached !== undefined) return cached;
   const bytes = events.reduce((sum, event) => sum + eventBytes(event), 0);
-  if (events.length >= REMEMBERED_FROM) knownBytes.set(events, bytes);
+  if (events.length >= MIN_CACHED_EVENTS) cachedBytes.set(events, bytes);
   return bytes;
 }
 

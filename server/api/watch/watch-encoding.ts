@@ -1,8 +1,8 @@
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
-import type { SharingForm } from "../../proto/sharing-form.ts";
-import { encodeEvents, encodeSharingEvents, encodeWatchResponse } from "../../proto/watch-codec.ts";
+import type { SharedEncoding } from "../../proto/sharing-form.ts";
+import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../../proto/watch-codec.ts";
 import type { Node } from "../../node/node.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 
@@ -27,8 +27,8 @@ export function watchEncoder(response: unknown): Uint8Array {
 }
 
 /** The same for a response whose events other watchers may get, too. */
-export function sharingWatchEncoder(response: unknown): SharingForm | undefined {
-  return response instanceof EncodedResponse ? undefined : encodeSharingEvents(response as WatchResponse);
+export function sharedWatchEncoder(response: unknown): SharedEncoding | undefined {
+  return response instanceof EncodedResponse ? undefined : encodeWithSharedEvents(response as WatchResponse);
 }
 
 /** Whether a response is too large to be made in one turn of the event loop. */
@@ -37,30 +37,30 @@ export function isLargeResponse({ events }: WatchResponse): boolean {
 }
 
 /** A large response in its form on the wire, made with pauses. It counts as the response that it was. */
-export async function encodedResponse(node: Node, response: WatchResponse): Promise<WatchResponse> {
+export async function encodeLargeResponse(node: Node, response: WatchResponse): Promise<WatchResponse> {
   const { events } = response;
   let encoding = encodings.get(events);
   if (!encoding) {
-    encoding = Promise.resolve(node.read(piecesOf(events)));
+    encoding = Promise.resolve(node.read(encodeInChunks(events)));
     encodings.set(events, encoding);
   }
-  const pieces = await encoding;
-  const rest = encodeWatchResponse({ ...response, events: [] });
-  const encoded = new EncodedResponse(await node.read(joined([rest, ...pieces])));
+  const chunks = await encoding;
+  const otherFields = encodeWatchResponse({ ...response, events: [] });
+  const encoded = new EncodedResponse(await node.read(concatChunks([otherFields, ...chunks])));
   return encoded as unknown as WatchResponse;
 }
 
-function* piecesOf(events: readonly Event[]): Fetching<readonly Uint8Array[]> {
-  const pieces: Uint8Array[] = [];
+function* encodeInChunks(events: readonly Event[]): Fetching<readonly Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
   for (let from = 0; from < events.length; from += MAX_EVENTS_AT_ONCE) {
     if (from > 0) yield;
-    pieces.push(encodeEvents(events.slice(from, from + MAX_EVENTS_AT_ONCE)));
+    chunks.push(encodeEvents(events.slice(from, from + MAX_EVENTS_AT_ONCE)));
   }
-  return pieces;
+  return chunks;
 }
 
 /** In a turn of its own: many watchers may wait for the same events. */
-function* joined(pieces: readonly Uint8Array[]): Fetching<Uint8Array> {
+function* concatChunks(chunks: readonly Uint8Array[]): Fetching<Uint8Array> {
   yield;
-  return Buffer.concat(pieces);
+  return Buffer.concat(chunks);
 }

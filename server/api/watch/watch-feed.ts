@@ -6,7 +6,7 @@ import type { Node } from "../../node/node.ts";
 import type { WatchHandle, WatchSink } from "../../replica/store/watchers.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
-import { bytesIn } from "./watch-bytes.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
 
 /** Bytes of events that may wait for their reader; beyond that they are read from history later. */
 const MAX_QUEUED_BYTES = 256 * 1024;
@@ -37,7 +37,7 @@ export class CallWatches {
   }
 
   /** The events from a revision on, until `use` is done with them. */
-  async during<T>(keys: WatchedKeys, from: Revision, use: (feed: WatchFeed) => Promise<T>): Promise<T> {
+  async withFeed<T>(keys: WatchedKeys, from: Revision, use: (feed: WatchFeed) => Promise<T>): Promise<T> {
     if (this.#isCancelled) throw new DomainError("canceled");
     const feed = new WatchFeed(this.#node, keys, from);
     this.#feed = feed;
@@ -65,7 +65,7 @@ export class WatchFeed {
     const sink: WatchSink = {
       deliver: (events) => {
         for (const event of events) this.#queue.push(event);
-        this.#queuedBytes += bytesIn(events);
+        this.#queuedBytes += totalEventBytes(events);
         this.#notify();
         return this.#queuedBytes < MAX_QUEUED_BYTES;
       },
@@ -84,7 +84,7 @@ export class WatchFeed {
       if (this.#failure) throw this.#failure;
       const event = this.#queue.take();
       if (event) {
-        this.#queuedBytes -= bytesIn([event]);
+        this.#queuedBytes -= totalEventBytes([event]);
         return event;
       }
       await new Promise<void>((resolve) => {

@@ -1,7 +1,7 @@
 import { must } from "../../base/assert.ts";
-import { detached } from "../../base/slab.ts";
-import { batchesOf, type Fetching } from "../../mvcc/fetching.ts";
-import { RECORD_BYTES, type KeyVersion } from "../../mvcc/key-version.ts";
+import { copyIfView } from "../../base/slab.ts";
+import { fetchInBatches, type Fetching } from "../../mvcc/fetching.ts";
+import { RECORD_OVERHEAD_BYTES, type KeyVersion } from "../../mvcc/key-version.ts";
 import type { Mvcc } from "../../mvcc/mvcc.ts";
 import { decodeRecord } from "../../mvcc/record-codec.ts";
 import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
@@ -14,7 +14,7 @@ const SLICE_EVENTS = 512;
 const GROUP_BYTES = 2 * 1024 * 1024;
 
 /** Events with their previous values, or the bytes for which there was no room. */
-type Completed = readonly Event[] | number;
+type PreviousValuesResult = readonly Event[] | number;
 
 /**
  * Adds `prev_kv` to the next group of whole revisions, which starts at `events[from]`. That is each key's value at the
@@ -25,34 +25,34 @@ type Completed = readonly Event[] | number;
 export function withPreviousValues(
   node: Node,
   events: readonly Event[],
-  takeRoom: (bytes: number) => boolean,
+  tryReserve: (bytes: number) => boolean,
   from = 0,
-): Completed | Promise<Completed> {
-  return node.read(withPrevious(node.machine.mvcc, events, takeRoom, from));
+): PreviousValuesResult | Promise<PreviousValuesResult> {
+  return node.read(addPreviousValues(node.machine.mvcc, events, tryReserve, from));
 }
 
-function* withPrevious(
+function* addPreviousValues(
   mvcc: Mvcc,
   events: readonly Event[],
-  takeRoom: (bytes: number) => boolean,
+  tryReserve: (bytes: number) => boolean,
   from: number,
-): Fetching<Completed> {
+): Fetching<PreviousValuesResult> {
   const previous: (KeyVersion | undefined)[] = [];
   let bytes = 0;
-  for (let at = from; at < events.length; at++) {
-    const event = must(events[at]);
+  for (let index = from; index < events.length; index++) {
+    const event = must(events[index]);
     const isFull = bytes >= GROUP_BYTES || previous.length >= SLICE_EVENTS;
-    if (isFull && event.kv?.modRevision !== events[at - 1]?.kv?.modRevision) break;
+    if (isFull && event.kv?.modRevision !== events[index - 1]?.kv?.modRevision) break;
     const version = previousVersion(mvcc, event);
-    bytes += eventBytes(event) + (version ? version.rowBytes + RECORD_BYTES : 0);
+    bytes += eventBytes(event) + (version ? version.rowBytes + RECORD_OVERHEAD_BYTES : 0);
     if (previous.push(version) % SLICE_EVENTS === 0) yield;
   }
-  if (!takeRoom(bytes)) return bytes;
+  if (!tryReserve(bytes)) return bytes;
   const completed: Event[] = [];
   while (completed.length < previous.length) {
     if (completed.length > 0) yield;
     const slice = previous.slice(completed.length, completed.length + SLICE_EVENTS);
-    const found = (yield* keyValuesOf(mvcc, slice)).values();
+    const found = (yield* fetchKeyValues(mvcc, slice)).values();
     for (const version of slice) {
       const event = must(events[from + completed.length]);
       // Events are shared with other watchers, so a copy gets the value.
@@ -67,11 +67,11 @@ function previousVersion(mvcc: Mvcc, { kv }: Event): KeyVersion | undefined {
   return mvcc.revisionAt(kv.key, Number(kv.modRevision) - 1);
 }
 
-function* keyValuesOf(mvcc: Mvcc, versions: readonly (KeyVersion | undefined)[]): Fetching<readonly KeyValue[]> {
-  const known = versions.filter((version) => version !== undefined);
+function* fetchKeyValues(mvcc: Mvcc, versions: readonly (KeyVersion | undefined)[]): Fetching<readonly KeyValue[]> {
+  const existing = versions.filter((version) => version !== undefined);
   const found: KeyValue[] = [];
   // A client that does not read holds these for long, and is counted for them alone, not for the slabs of cached records.
-  for (const batch of batchesOf(mvcc, known))
-    for (const record of yield* batch) found.push(decodeRecord(detached(record)));
+  for (const batch of fetchInBatches(mvcc, existing))
+    for (const record of yield* batch) found.push(decodeRecord(copyIfView(record)));
   return found;
 }

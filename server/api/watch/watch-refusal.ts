@@ -4,7 +4,7 @@ import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
 import { faultStatus } from "../../rpc/fault-status.ts";
 import type { CallContext } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
-import { firstKeyOf } from "./watch-stream.ts";
+import { watchStartKey } from "./watch-stream.ts";
 
 /** Names of codes as Go prints them; every other fault is told as a denial. */
 const CODE_NAMES = {
@@ -19,16 +19,16 @@ const CODE_NAMES = {
  * Go clients match on, or undefined. A denial does not close the stream: the client gets a watch that is canceled
  * immediately with that reason. Permissions are checked only when a watch is created.
  */
-export function watchRefusal(
+export function watchDenialReason(
   node: Node,
   access: Access,
   call: CallContext,
   request: WatchCreateRequest,
 ): string | undefined | Promise<string | undefined> {
-  return access.isEnabled ? refusalOf(node, access, call, request) : undefined;
+  return access.isEnabled ? checkWatchPermission(node, access, call, request) : undefined;
 }
 
-async function refusalOf(
+async function checkWatchPermission(
   node: Node,
   access: Access,
   call: CallContext,
@@ -36,7 +36,7 @@ async function refusalOf(
 ): Promise<string | undefined> {
   try {
     const caller = await access.caller(call);
-    node.machine.auth.rights.checkRead(caller, { key: firstKeyOf(request), rangeEnd: request.rangeEnd });
+    node.machine.auth.rights.checkRead(caller, { key: watchStartKey(request), rangeEnd: request.rangeEnd });
     return undefined;
   } catch (error) {
     if (!(error instanceof DomainError)) throw error;

@@ -4,8 +4,8 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import { encodeWatchResponse } from "../../proto/watch-codec.ts";
 import type { StreamCall } from "../../rpc/service.ts";
-import { bytesIn } from "./watch-bytes.ts";
-import { encodedResponse, isLargeResponse } from "./watch-encoding.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
+import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
 import { withPreviousValues } from "./watch-previous.ts";
 
@@ -13,10 +13,10 @@ import { withPreviousValues } from "./watch-previous.ts";
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
 
 /** Events that a stream answers for while it waits for room. Many streams may wait with the same ones, which count once. */
-const counted = new WeakSet<Event>();
+const chargedEvents = new WeakSet<Event>();
 
 /** How a watcher wants its responses. */
-export interface ResponseForm {
+export interface WatchResponseOptions {
   readonly wantsPrevious: boolean;
   readonly wantsFragments: boolean;
 }
@@ -36,7 +36,7 @@ export class WatchSender {
   readonly #options: WatchSenderOptions;
   readonly #memory: CallMemory | undefined;
   /** What the response at hand takes. */
-  #makingBytes = 0;
+  #responseBytes = 0;
   #backlogBytes = 0;
   #isDraining = false;
   #isWaiting = false;
@@ -48,35 +48,43 @@ export class WatchSender {
   }
 
   /** Whether this stream may hold more than it does. */
-  get hasRoom(): boolean {
-    return !this.#isWaiting && (this.#memory?.hasRoom(0) ?? true);
+  get hasMemoryBudget(): boolean {
+    return !this.#isWaiting && (this.#memory?.hasBudget(0) ?? true);
   }
 
   /** How much is queued. It counts while the client does not keep up: this stream may soon be the last one to hold it. */
   setBacklog(bytes: number): void {
     this.#backlogBytes = bytes;
-    if (this.#isDraining) this.#reserve(this.#makingBytes);
+    if (this.#isDraining) this.#reserve(this.#responseBytes);
   }
 
   /** Sends a response of about so many bytes. Undefined: it is sent, and the next one may follow at once. */
-  send(response: WatchResponse, bytes: number, form: ResponseForm | undefined): Promise<void> | undefined {
-    if (form?.wantsPrevious) return this.#sendWithPrevious(response, form);
-    if (form?.wantsFragments || isLargeResponse(response) || this.#memory?.hasRoom(bytes) === false)
-      return this.#sendInRoom(response, bytes, form);
-    return this.#options.call.send(response) ? undefined : this.#drained();
+  send(
+    response: WatchResponse,
+    bytes: number,
+    responseOptions: WatchResponseOptions | undefined,
+  ): Promise<void> | undefined {
+    if (responseOptions?.wantsPrevious) return this.#sendWithPrevious(response, responseOptions);
+    if (responseOptions?.wantsFragments || isLargeResponse(response) || this.#memory?.hasBudget(bytes) === false)
+      return this.#sendWithinBudget(response, bytes, responseOptions);
+    return this.#options.call.send(response) ? undefined : this.#waitForDrain();
   }
 
   close(): void {
     this.#isClosed = true;
   }
 
-  get #isOver(): boolean {
+  get #isFinished(): boolean {
     return this.#isClosed || this.#memory?.isClosed === true;
   }
 
-  async #sendInRoom(response: WatchResponse, bytes: number, form: ResponseForm | undefined): Promise<void> {
-    if (!this.#takeRoom(bytes)) await this.#waitForRoom(bytes, response);
-    await this.#sendParts(response, form);
+  async #sendWithinBudget(
+    response: WatchResponse,
+    bytes: number,
+    responseOptions: WatchResponseOptions | undefined,
+  ): Promise<void> {
+    if (!this.#tryReserve(bytes)) await this.#waitForMemory(bytes, response);
+    await this.#sendParts(response, responseOptions);
     this.#reserve(0);
   }
 
@@ -84,30 +92,35 @@ export class WatchSender {
    * Adds what each key was before. That may make a response many times larger than it was, so it goes out as several where it tells of
    * several revisions.
    */
-  async #sendWithPrevious(response: WatchResponse, form: ResponseForm): Promise<void> {
+  async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<void> {
     const { node } = this.#options;
     let events: Event[] = [];
     let bytes = 0;
     const flush = (): Promise<void> | undefined => {
       const part = { ...response, events };
       [events, bytes] = [[], 0];
-      return part.events.length > 0 ? this.#sendParts(part, form) : undefined;
+      return part.events.length > 0 ? this.#sendParts(part, responseOptions) : undefined;
     };
     for (let from = 0; from < response.events.length;) {
-      let completed = await withPreviousValues(node, response.events, (more) => this.#takeRoom(more), from);
+      let completed = await withPreviousValues(
+        node,
+        response.events,
+        (additionalBytes) => this.#tryReserve(additionalBytes),
+        from,
+      );
       while (typeof completed === "number") {
         // Streams that held something while they wait could wait for each other.
         await flush();
-        await this.#waitForRoom(completed, response);
-        if (this.#isOver) return;
+        await this.#waitForMemory(completed, response);
+        if (this.#isFinished) return;
         completed = await withPreviousValues(node, response.events, () => true, from);
       }
       from += completed.length;
       for (const revision of byRevision(completed)) {
-        const more = bytesIn(revision);
-        if (bytes + more > MAX_MERGED_BYTES) await flush();
+        const additionalBytes = totalEventBytes(revision);
+        if (bytes + additionalBytes > MAX_MERGED_BYTES) await flush();
         for (const event of revision) events.push(event);
-        bytes += more;
+        bytes += additionalBytes;
       }
       this.#reserve(bytes);
     }
@@ -115,14 +128,14 @@ export class WatchSender {
     this.#reserve(0);
   }
 
-  async #sendParts(response: WatchResponse, form: ResponseForm | undefined): Promise<void> {
-    if (this.#isOver) return;
+  async #sendParts(response: WatchResponse, responseOptions: WatchResponseOptions | undefined): Promise<void> {
+    if (this.#isFinished) return;
     const { node, call } = this.#options;
-    const parts = form?.wantsFragments ? await this.#fragments(response) : [response];
+    const parts = responseOptions?.wantsFragments ? await this.#fragments(response) : [response];
     for (const part of parts) {
-      const message = isLargeResponse(part) ? await encodedResponse(node, part) : part;
-      if (this.#isOver) return;
-      if (!call.send(message)) await this.#drained();
+      const message = isLargeResponse(part) ? await encodeLargeResponse(node, part) : part;
+      if (this.#isFinished) return;
+      if (!call.send(message)) await this.#waitForDrain();
     }
   }
 
@@ -134,44 +147,44 @@ export class WatchSender {
       : this.#options.node.read(splitFragments(response, fragmentBytes));
   }
 
-  async #drained(): Promise<void> {
+  async #waitForDrain(): Promise<void> {
     this.#isDraining = true;
-    this.#reserve(this.#makingBytes);
+    this.#reserve(this.#responseBytes);
     await this.#options.call.drained();
     this.#isDraining = false;
-    this.#reserve(this.#makingBytes);
+    this.#reserve(this.#responseBytes);
   }
 
-  #takeRoom(bytes: number): boolean {
-    if (this.#memory?.hasRoom(bytes) === false) return false;
-    this.#reserve(this.#makingBytes + bytes);
+  #tryReserve(bytes: number): boolean {
+    if (this.#memory?.hasBudget(bytes) === false) return false;
+    this.#reserve(this.#responseBytes + bytes);
     return true;
   }
 
-  async #waitForRoom(bytes: number, { events }: WatchResponse): Promise<void> {
-    const own = events.filter((event) => !counted.has(event));
-    const ownBytes = bytesIn(own);
-    for (const event of own) counted.add(event);
-    this.#memory?.keep(ownBytes);
+  async #waitForMemory(bytes: number, { events }: WatchResponse): Promise<void> {
+    const newlyCharged = events.filter((event) => !chargedEvents.has(event));
+    const chargedBytes = totalEventBytes(newlyCharged);
+    for (const event of newlyCharged) chargedEvents.add(event);
+    this.#memory?.keep(chargedBytes);
     this.#isWaiting = true;
-    this.#makingBytes = bytes;
-    await this.#memory?.waitForRoom(bytes);
+    this.#responseBytes = bytes;
+    await this.#memory?.waitForBudget(bytes);
     this.#isWaiting = false;
-    this.#memory?.keep(0 - ownBytes);
-    for (const event of own) counted.delete(event);
+    this.#memory?.keep(0 - chargedBytes);
+    for (const event of newlyCharged) chargedEvents.delete(event);
   }
 
-  #reserve(makingBytes: number): void {
-    this.#makingBytes = makingBytes;
-    this.#memory?.reserve(makingBytes + (this.#isDraining ? this.#backlogBytes : 0));
+  #reserve(responseBytes: number): void {
+    this.#responseBytes = responseBytes;
+    this.#memory?.reserve(responseBytes + (this.#isDraining ? this.#backlogBytes : 0));
   }
 }
 
 /** The events of one revision at a time. */
 function* byRevision(events: readonly Event[]): Generator<Event[]> {
-  for (let from = 0, at = 1; at <= events.length; at++) {
-    if (at < events.length && events[at]?.kv?.modRevision === events[from]?.kv?.modRevision) continue;
-    yield events.slice(from, at);
-    from = at;
+  for (let from = 0, index = 1; index <= events.length; index++) {
+    if (index < events.length && events[index]?.kv?.modRevision === events[from]?.kv?.modRevision) continue;
+    yield events.slice(from, index);
+    from = index;
   }
 }

@@ -4,7 +4,7 @@ import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Access } from "../access.ts";
 import { refuseOnLearner } from "../refusals.ts";
-import { watchRefusal } from "./watch-refusal.ts";
+import { watchDenialReason } from "./watch-refusal.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchStream } from "./watch-stream.ts";
 
@@ -14,7 +14,7 @@ export function watchService(node: Node, access: Access, limits: WatchLimits): I
     async watch(call) {
       refuseOnLearner(node);
       const stream = new WatchStream(node, call, limits);
-      const serving = serve(stream, call, (request) => watchRefusal(node, access, call, request));
+      const serving = serve(stream, call, (request) => watchDenialReason(node, access, call, request));
       try {
         await Promise.race([serving, stream.closed]);
       } finally {
@@ -29,17 +29,17 @@ export function watchService(node: Node, access: Access, limits: WatchLimits): I
 }
 
 /** Why a watch is not permitted, in the words of etcd; undefined: it is. At once while auth is off. */
-type RefusalOf = (request: WatchCreateRequest) => string | undefined | Promise<string | undefined>;
+type DenialCheck = (request: WatchCreateRequest) => string | undefined | Promise<string | undefined>;
 
 async function serve(
   stream: WatchStream,
   call: StreamCall<WatchRequest, WatchResponse>,
-  refusalOf: RefusalOf,
+  checkDenial: DenialCheck,
 ): Promise<void> {
   for await (const { requestUnion } of call.requests) {
     switch (requestUnion.case) {
       case "createRequest":
-        stream.create(requestUnion.value, await refusalOf(requestUnion.value));
+        stream.create(requestUnion.value, await checkDenial(requestUnion.value));
         break;
       case "cancelRequest":
         stream.cancel(requestUnion.value.watchId);

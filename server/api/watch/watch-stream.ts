@@ -10,7 +10,7 @@ import {
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import type { StreamCall } from "../../rpc/service.ts";
-import { Watcher, type WatchKeeper } from "./watcher.ts";
+import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchQueue } from "./watch-queue.ts";
 
@@ -26,7 +26,7 @@ const ID_BYTES = 128;
 /** The state of one Watch stream: creates and cancels its watchers, and sends their progress notifications. */
 export class WatchStream {
   readonly #node: Node;
-  readonly #tallies: Node["tallies"]["watches"];
+  readonly #stats: Node["stats"]["watches"];
   #watches = new IdMap<Watcher>();
   /** Ids of watchers that compaction has ended: as in etcd they are taken until the client cancels them, too. */
   readonly #compacted = new IdMap<true>();
@@ -35,13 +35,13 @@ export class WatchStream {
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
   readonly #memory: CallMemory | undefined;
-  readonly #keeper: WatchKeeper = {
+  readonly #owner: WatcherOwner = {
     onBehind: (watch) => {
-      if (this.#watches.get(watch.voice.id) === watch) this.#unsynced.add(watch);
+      if (this.#watches.get(watch.queueState.id) === watch) this.#unsynced.add(watch);
     },
     onCompacted: (watch) => {
-      this.#forget(watch);
-      this.#compacted.set(watch.voice.id, true);
+      this.#unregister(watch);
+      this.#compacted.set(watch.queueState.id, true);
       this.#memory?.keep(ID_BYTES);
     },
   };
@@ -55,8 +55,8 @@ export class WatchStream {
   constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
     this.#node = node;
     this.#memory = call.consumer?.memory;
-    this.#tallies = node.tallies.watches;
-    this.#tallies.streams++;
+    this.#stats = node.stats.watches;
+    this.#stats.streams++;
     this.closed = new Promise((resolve, reject) => {
       this.#settleClosed = (error) => {
         if (error) reject(error);
@@ -76,9 +76,9 @@ export class WatchStream {
     });
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
     this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
-      const stop = node.tallies.start(node.tallies.watchSending.progressSeconds);
+      const stop = node.stats.start(node.stats.watchSending.progressSeconds);
       // Notifications would pile up for a client that does not read.
-      if (this.#queue.takesEvents && !this.#isNotifyingProgress) this.#notifyProgress(this.#watches.values());
+      if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress(this.#watches.values());
       stop();
     });
   }
@@ -86,16 +86,16 @@ export class WatchStream {
   /** `denial` says why the client may not watch this. */
   create(request: WatchCreateRequest, denial?: string): void {
     if (this.#isClosed) return;
-    const key = firstKeyOf(request);
-    const refusal = this.#refusalOf(request, key, denial);
-    if (refusal !== undefined) {
-      this.#queue.push({ watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal });
+    const key = watchStartKey(request);
+    const cancelReason = this.#rejectionReason(request, key, denial);
+    if (cancelReason !== undefined) {
+      this.#queue.push({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
       return;
     }
-    const id = request.watchId === 0n ? this.#freeId() : request.watchId;
+    const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
     // The hub has its keys once more, as text.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
-    const watch = new Watcher(this.#queue, this.#keeper, { id, request, bytes });
+    const watch = new Watcher(this.#queue, this.#owner, { id, request, bytes });
     this.#watches.set(id, watch);
     this.#memory?.keep(watch.bytes);
     this.#unsynced.add(watch);
@@ -111,7 +111,7 @@ export class WatchStream {
 
   /** Resolves when the client has taken enough of the answers for another request to be looked at. */
   readyForRequest(): Promise<void> {
-    return this.#queue.room();
+    return this.#queue.waitForCapacity();
   }
 
   /** An unknown id gets no answer. */
@@ -119,8 +119,8 @@ export class WatchStream {
     const watch = this.#watches.get(id);
     if (watch) {
       watch.handle?.remove();
-      this.#forget(watch);
-      this.#queue.silence(watch.voice);
+      this.#unregister(watch);
+      this.#queue.cancelWatcher(watch.queueState);
     } else if (this.#compacted.delete(id)) this.#memory?.keep(-ID_BYTES);
     else return;
     this.#queue.push({ watchId: id, canceled: true });
@@ -129,8 +129,8 @@ export class WatchStream {
   /** Answered only if every watcher has seen everything; kube-apiserver relies on it. */
   requestProgress(): void {
     // One of them says whether all are being told of a large revision just now.
-    const [any] = this.#watches.values();
-    if (!any?.handle?.isSynced) return;
+    const [firstWatcher] = this.#watches.values();
+    if (!firstWatcher?.handle?.isSynced) return;
     for (const watch of this.#unsynced) {
       if (!watch.handle?.isSynced) return;
       this.#unsynced.delete(watch);
@@ -141,7 +141,7 @@ export class WatchStream {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#tallies.streams--;
+    this.#stats.streams--;
     this.#progressTimer.cancel();
     this.#queue.close();
     this.#removeAll(this.#watches.values());
@@ -154,11 +154,11 @@ export class WatchStream {
     for (let next = watches.next(); !next.done; next = watches.next()) {
       next.value.handle?.remove();
       if (pace.isDue(keyUnits(next.value.bytes - WATCHER_BYTES)))
-        return this.#node.clock.nextTurn(() => this.#removeAll(watches));
+        return this.#node.clock.nextIteration(() => this.#removeAll(watches));
     }
   }
 
-  #refusalOf(
+  #rejectionReason(
     { rangeEnd, watchId, startRevision }: WatchCreateRequest,
     key: Uint8Array,
     denial: string | undefined,
@@ -167,21 +167,21 @@ export class WatchStream {
     if (denial !== undefined) return denial;
     const isFromKey = rangeEnd.length === 1 && rangeEnd[0] === 0;
     if (rangeEnd.length > 0 && !isFromKey && Buffer.compare(key, rangeEnd) >= 0) return "mvcc: watcher range is empty";
-    if (watchId !== 0n && this.#isTaken(watchId)) return "mvcc: duplicate watch ID provided on the WatchStream";
+    if (watchId !== 0n && this.#isIdInUse(watchId)) return "mvcc: duplicate watch ID provided on the WatchStream";
     return undefined;
   }
 
-  #freeId(): bigint {
-    while (this.#isTaken(this.#nextId)) this.#nextId++;
+  #allocateId(): bigint {
+    while (this.#isIdInUse(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
-  #isTaken(id: bigint): boolean {
+  #isIdInUse(id: bigint): boolean {
     return this.#watches.has(id) || this.#compacted.has(id);
   }
 
-  #forget(watch: Watcher): void {
-    if (this.#watches.delete(watch.voice.id)) this.#memory?.keep(-watch.bytes);
+  #unregister(watch: Watcher): void {
+    if (this.#watches.delete(watch.queueState.id)) this.#memory?.keep(-watch.bytes);
     this.#unsynced.delete(watch);
   }
 
@@ -192,17 +192,17 @@ export class WatchStream {
     const pace = new Pace();
     for (let next = watches.next(); !next.done; next = watches.next()) {
       const watch = next.value;
-      if (watch.wantsProgress && !watch.isFresh && watch.handle?.isSynced)
-        this.#queue.push({ watchId: watch.voice.id });
-      watch.isFresh = false;
+      if (watch.wantsProgress && !watch.hasRecentResponse && watch.handle?.isSynced)
+        this.#queue.push({ watchId: watch.queueState.id });
+      watch.hasRecentResponse = false;
       if (!pace.isDue()) continue;
       this.#isNotifyingProgress = true;
-      return this.#node.clock.nextTurn(() => this.#notifyProgress(watches));
+      return this.#node.clock.nextIteration(() => this.#notifyProgress(watches));
     }
   }
 }
 
 /** An empty key stands for the first one that there can be. */
-export function firstKeyOf({ key }: WatchCreateRequest): Uint8Array {
+export function watchStartKey({ key }: WatchCreateRequest): Uint8Array {
   return key.length === 0 ? Uint8Array.of(0) : key;
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { CommandError, ExitCode } from "../command-error.ts";
-import { onlyArgument, requireText, subcommand } from "../command-line.ts";
+import { onlyArgument, requireUtf8, subcommand } from "../command-line.ts";
 import { argumentBytes } from "../raw-arguments.ts";
 import { clientOptions, type CommandOptions } from "./client-options.ts";
 import { addConnectionFlags, connectionFlags, isTrue } from "./connection-flags.ts";
@@ -10,7 +10,7 @@ import { checkUnsupportedVariables } from "./unsupported-variables.ts";
 export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status"];
 
 /** Loaded on use: `kvorum member` must not pay for grpc-js. */
-const requests = (): Promise<typeof KeyRequests> => import("./key-requests.ts");
+const loadKeyRequests = (): Promise<typeof KeyRequests> => import("./key-requests.ts");
 
 const RANGE_COMMANDS = [
   ["get", "print a key and its value"],
@@ -21,8 +21,8 @@ const RANGE_COMMANDS = [
 /** Adds `put`, `get`, `del`, `watch` and `status`: a small client that prints what etcdctl prints. */
 export function addClientCommands(program: Command): void {
   addConnectionFlags(program);
-  const options = (command: string): Promise<CommandOptions> => {
-    requireText(Object.values(program.opts<Record<string, string>>()), "ETCDCTL_");
+  const resolveOptions = (command: string): Promise<CommandOptions> => {
+    requireUtf8(Object.values(program.opts<Record<string, string>>()), "ETCDCTL_");
     checkUnsupportedVariables(command);
     return clientOptions(connectionFlags(program));
   };
@@ -34,8 +34,8 @@ export function addClientCommands(program: Command): void {
       if (command.args.length > 2)
         throw new CommandError("put takes a key and a value: quote a value that has spaces", ExitCode.badArguments);
       await (
-        await requests()
-      ).put(await options("put"), bytesOf(key), value === undefined ? undefined : bytesOf(value));
+        await loadKeyRequests()
+      ).put(await resolveOptions("put"), requireBytes(key), value === undefined ? undefined : requireBytes(value));
     });
   for (const [name, description] of RANGE_COMMANDS) {
     clientCommand(program, name)
@@ -43,19 +43,19 @@ export function addClientCommands(program: Command): void {
       .argument("<key>")
       .option("--prefix [=true]", "all keys that begin with KEY")
       .action(async (_key: string, { prefix = "false" }: { readonly prefix?: string }, command: Command) => {
-        const keys = { key: bytesOf(onlyArgument(command.args, name)), isPrefix: isTrue("prefix", prefix) };
-        await (await requests())[name](await options(name), keys);
+        const keys = { key: requireBytes(onlyArgument(command.args, name)), isPrefix: isTrue("prefix", prefix) };
+        await (await loadKeyRequests())[name](await resolveOptions(name), keys);
       });
   }
   clientCommand(program, "status")
     .description("print the state of each endpoint")
     .allowExcessArguments(false)
     .action(async () => {
-      await (await import("./endpoint-status.ts")).printStatus(await options("status"));
+      await (await import("./endpoint-status.ts")).printStatus(await resolveOptions("status"));
     });
 }
 
-function bytesOf(arg: string): Uint8Array {
+function requireBytes(arg: string): Uint8Array {
   const bytes = argumentBytes(arg);
   if (bytes) return bytes;
   throw new CommandError(

@@ -19,27 +19,27 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The client's options for the flags. Reads the TLS files, and prompts for a missing password. */
 export async function clientOptions(flags: ConnectionFlags): Promise<CommandOptions> {
-  const endpoints = endpointsOf(flags.endpoints ?? DEFAULT_ENDPOINT);
-  const timeoutMs = timeoutOf(flags.commandTimeout ?? "5s");
-  const tls = tlsOf(flags);
-  const user = await userOf(flags);
+  const endpoints = parseEndpoints(flags.endpoints ?? DEFAULT_ENDPOINT);
+  const timeoutMs = parseTimeoutMs(flags.commandTimeout ?? "5s");
+  const tls = loadTls(flags);
+  const user = await resolveLogin(flags);
   return { endpoints, timeoutMs, ...(tls && { tls }), ...(user && { user }) };
 }
 
-function endpointsOf(list: string): readonly string[] {
+function parseEndpoints(list: string): readonly string[] {
   const endpoints = list.split(",").map((endpoint) => endpoint.trim());
   const bad = endpoints.find((endpoint) => !/^(unixs?:.+|(https?:\/\/)?[^\s/]+:\d+\/?)$/.test(endpoint));
   if (bad !== undefined) throw badFlag(`--endpoints: "${bad}" is not HOST:PORT, http://HOST:PORT or https://HOST:PORT`);
   return endpoints;
 }
 
-function timeoutOf(text: string): number {
+function parseTimeoutMs(text: string): number {
   const parsed = parseDuration(text);
   if (parsed.ok && parsed.value > 0) return Math.min(Math.ceil(parsed.value), MAX_TIMEOUT_MS);
   throw badFlag(`--command-timeout takes a positive duration such as 30s, not "${text}"`);
 }
 
-function tlsOf({
+function loadTls({
   cacert,
   cert,
   key,
@@ -51,8 +51,8 @@ function tlsOf({
     if (path === "") throw badFlag(`--${flag} is empty: name a file, or leave the flag out`);
   if (!cert !== !key) throw badFlag("a client certificate needs both --cert and --key");
   const isVerified = !isTrue("insecure-skip-tls-verify", insecureSkipTlsVerify ?? "false");
-  const allowsPlain = isTrue("insecure-transport", insecureTransport ?? "true");
-  if (!cacert && !cert && isVerified && allowsPlain) return undefined;
+  const allowsPlaintext = isTrue("insecure-transport", insecureTransport ?? "true");
+  if (!cacert && !cert && isVerified && allowsPlaintext) return undefined;
   const ca = cacert ? readPem("cacert", cacert, (pem) => new X509Certificate(pem)).pem : undefined;
   if (!cert || !key) return { isVerified, ...(ca && { ca }) };
   const certificate = readPem("cert", cert, (pem) => new X509Certificate(pem));
@@ -77,7 +77,7 @@ function readPem<T>(flag: string, path: string, parse: (pem: string) => T): { pe
   }
 }
 
-async function userOf({ user, password }: ConnectionFlags): Promise<UserLogin | undefined> {
+async function resolveLogin({ user, password }: ConnectionFlags): Promise<UserLogin | undefined> {
   if (!user) return undefined;
   if (password) return { name: user, password };
   const colon = user.indexOf(":");

@@ -36,7 +36,7 @@ const SWITCHES = /^--(insecure-skip-tls-verify|insecure-transport|prefix)$/;
 /** Adds the flags to the top command, so that they can stand before or after a subcommand, as etcdctl's can. */
 export function addConnectionFlags(program: Command): void {
   for (const [flags, description] of FLAGS) {
-    const option = new Option(flags, `${description} (env: ${variableOf(flags)})`);
+    const option = new Option(flags, `${description} (env: ${etcdctlVariableName(flags)})`);
     if (option.name() === "endpoints")
       option.argParser((list: string, earlier: string | undefined) => [earlier, list].filter(Boolean).join(","));
     program.addOption(option.helpGroup("Options of put, get, del, watch and status:"));
@@ -46,7 +46,7 @@ export function addConnectionFlags(program: Command): void {
 /** The parsed flags. A flag that is not given takes the value of its variable, unless that is empty. */
 export function connectionFlags(program: Command): ConnectionFlags {
   const variables = FLAGS.flatMap(([flags]) => {
-    const value = process.env[variableOf(flags)];
+    const value = process.env[etcdctlVariableName(flags)];
     return value ? [[new Option(flags).attributeName(), value] as const] : [];
   });
   return { ...Object.fromEntries(variables), ...program.opts<ConnectionFlags>() };
@@ -55,10 +55,10 @@ export function connectionFlags(program: Command): ConnectionFlags {
 /** Gives each bare switch its value. Go's switches never take the next argument, but commander's optional values do. */
 export function withSwitchValues(args: readonly string[]): readonly string[] {
   const result = [...args];
-  for (let at = 0; at < args.length && args[at] !== "--"; at++) {
-    const arg = args[at] ?? "";
-    if (SWITCHES.test(arg)) result[at] = `${arg}=true`;
-    else if (FLAGS.some(([flags]) => flags.startsWith(`${arg} <`))) at++;
+  for (let index = 0; index < args.length && args[index] !== "--"; index++) {
+    const arg = args[index] ?? "";
+    if (SWITCHES.test(arg)) result[index] = `${arg}=true`;
+    else if (FLAGS.some(([flags]) => flags.startsWith(`${arg} <`))) index++;
   }
   return result;
 }
@@ -69,6 +69,6 @@ export function isTrue(flag: string, text: string): boolean {
   throw new CommandError(`--${flag} takes true or false, not "${text}"`, ExitCode.badArguments);
 }
 
-function variableOf(flags: string): string {
+function etcdctlVariableName(flags: string): string {
   return `ETCDCTL_${new Option(flags).name().toUpperCase().replaceAll("-", "_")}`;
 }

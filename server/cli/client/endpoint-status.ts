@@ -10,19 +10,19 @@ export async function printStatus(options: CommandOptions): Promise<void> {
   const results = await Promise.allSettled(
     options.endpoints.map((endpoint) =>
       withClient({ ...options, endpoints: [endpoint] }, async (client) =>
-        rowOf(endpoint, await client.maintenance.status({}, options)),
+        statusRow(endpoint, await client.maintenance.status({}, options)),
       ),
     ),
   );
   const rows = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
-  if (rows.length > 0) process.stdout.write(table([HEADINGS, ...rows]));
+  if (rows.length > 0) process.stdout.write(formatTable([HEADINGS, ...rows]));
   const failures = results.flatMap((result) => (result.status === "rejected" ? [result.reason as Error] : []));
-  const bug = failures.find((error) => !(error instanceof CommandError));
-  if (bug !== undefined) throw bug;
+  const unexpectedError = failures.find((error) => !(error instanceof CommandError));
+  if (unexpectedError !== undefined) throw unexpectedError;
   if (failures.length > 0) throw new CommandError(failures.map(({ message }) => message).join("\n"));
 }
 
-function rowOf(
+function statusRow(
   endpoint: string,
   { header, leader, isLearner, version, dbSize, raftTerm, errors }: StatusResponse,
 ): string[] {
@@ -41,7 +41,7 @@ function rowOf(
   ];
 }
 
-function table(rows: readonly (readonly string[])[]): string {
+function formatTable(rows: readonly (readonly string[])[]): string {
   const widths = HEADINGS.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  "));
   return lines.map((line) => `${line.trimEnd()}\n`).join("");

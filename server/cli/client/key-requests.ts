@@ -18,21 +18,25 @@ export interface Keys {
 const NEWLINE = Buffer.from("\n");
 
 /** `kvorum put`. Without a value it stores its standard input unchanged. */
-export async function put(options: CommandOptions, key: Uint8Array, given: Uint8Array | undefined): Promise<void> {
-  const value = given ?? (await pipedValue());
+export async function put(
+  options: CommandOptions,
+  key: Uint8Array,
+  valueArgument: Uint8Array | undefined,
+): Promise<void> {
+  const value = valueArgument ?? (await readValueFromStdin());
   await request(options, "write", (client) => client.kv.put({ key, value }, options));
   printLines(["OK"]);
 }
 
 /** `kvorum get`: a line for each key and one for its value. */
 export async function get(options: CommandOptions, keys: Keys): Promise<void> {
-  const { kvs } = await request(options, "read", (client) => client.kv.range(rangeOf(keys), options));
+  const { kvs } = await request(options, "read", (client) => client.kv.range(toKeyRange(keys), options));
   printLines(kvs.flatMap(({ key, value }) => [key, value]));
 }
 
 /** `kvorum del`. */
 export async function del(options: CommandOptions, keys: Keys): Promise<void> {
-  const { deleted } = await request(options, "write", (client) => client.kv.deleteRange(rangeOf(keys), options));
+  const { deleted } = await request(options, "write", (client) => client.kv.deleteRange(toKeyRange(keys), options));
   printLines([String(deleted)]);
 }
 
@@ -40,9 +44,9 @@ export async function del(options: CommandOptions, keys: Keys): Promise<void> {
 export async function watch(options: CommandOptions, keys: Keys): Promise<void> {
   await request(options, "read", async (client) => {
     // A watch retries without end, so a read reports a wrong endpoint or login first.
-    const { header } = await client.kv.range({ ...rangeOf(keys), countOnly: true }, options);
+    const { header } = await client.kv.range({ ...toKeyRange(keys), countOnly: true }, options);
     for await (const { events } of watchChanges(client, {
-      ...rangeOf(keys),
+      ...toKeyRange(keys),
       startRevision: Number(header?.revision) + 1,
     }))
       printLines(events.flatMap(({ type, kv }) => [Event_EventType[type], kv?.key ?? "", kv?.value ?? ""]));
@@ -67,7 +71,7 @@ async function request<T>(
 }
 
 /** An empty value is refused: it is what a failed command in a pipe, or an unset shell variable, leaves. */
-async function pipedValue(): Promise<Uint8Array> {
+async function readValueFromStdin(): Promise<Uint8Array> {
   const value = process.stdin.isTTY ? Buffer.of() : await buffer(process.stdin);
   if (value.length > 0) return value;
   throw new CommandError(
@@ -76,7 +80,7 @@ async function pipedValue(): Promise<Uint8Array> {
   );
 }
 
-function rangeOf({ key, isPrefix }: Keys): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
+function toKeyRange({ key, isPrefix }: Keys): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
   if (!isPrefix) return { key };
   // etcd has no empty key: the range of all keys begins at the zero byte.
   return { key: key.length === 0 ? Buffer.of(0) : key, rangeEnd: prefixEnd(key) };

@@ -1,6 +1,6 @@
 import { CommandError, ExitCode } from "../command-error.ts";
 
-interface Unsupported {
+interface UnsupportedVariable {
   readonly name: string;
   /** The commands whose result etcdctl would change; undefined means all. */
   readonly commands?: readonly string[];
@@ -10,13 +10,13 @@ interface Unsupported {
   readonly isFormat?: boolean;
 }
 
-const PRINTING = ["put", "get", "del", "watch"];
+const KEY_COMMANDS = ["put", "get", "del", "watch"];
 
 /** etcdctl's variables that choose the cluster, the user, the keys or the output, and that this client does not implement. */
-const UNSUPPORTED: readonly Unsupported[] = [
+const UNSUPPORTED_VARIABLES: readonly UnsupportedVariable[] = [
   { name: "ETCDCTL_DISCOVERY_SRV" },
   { name: "ETCDCTL_AUTH_JWT_TOKEN" },
-  { name: "ETCDCTL_WRITE_OUT", commands: PRINTING, harmless: /^simple$/, isFormat: true },
+  { name: "ETCDCTL_WRITE_OUT", commands: KEY_COMMANDS, harmless: /^simple$/, isFormat: true },
   { name: "ETCDCTL_HEX", commands: ["get", "watch"], harmless: /^(false|f|0)$/i, isFormat: true },
   { name: "ETCDCTL_WATCH_KEY", commands: ["watch"] },
   { name: "ETCDCTL_WATCH_RANGE_END", commands: ["watch"] },
@@ -24,7 +24,7 @@ const UNSUPPORTED: readonly Unsupported[] = [
 
 /** Throws if a variable would make etcdctl use another cluster, user or key. Warns of one that would change its output. */
 export function checkUnsupportedVariables(command: string): void {
-  const found = UNSUPPORTED.filter(({ name, commands, harmless }) => {
+  const found = UNSUPPORTED_VARIABLES.filter(({ name, commands, harmless }) => {
     const value = process.env[name];
     return value && commands?.includes(command) !== false && harmless?.test(value) !== true;
   });

@@ -46,10 +46,10 @@ export async function withClient<T>(options: ClientOptions, use: (client: Client
   } catch (error) {
     if (!(error instanceof RpcError || error instanceof WatchRefusedError || error instanceof CompactedError))
       throw error;
-    const isAway =
+    const isUnavailable =
       error instanceof RpcError && (error.code === Code.UNAVAILABLE || error.code === Code.DEADLINE_EXCEEDED);
-    const cause = isTimeout(error) ? await timeoutCause(options) : causeOf(error.message);
-    throw new CommandError(isAway ? `${options.endpoints.join(",")}: ${cause}` : cause, ExitCode.error, {
+    const cause = isTimeout(error) ? await diagnoseTimeout(options) : explainFailure(error.message);
+    throw new CommandError(isUnavailable ? `${options.endpoints.join(",")}: ${cause}` : cause, ExitCode.error, {
       cause: error,
     });
   } finally {
@@ -65,7 +65,7 @@ export function isTimeout(error: unknown): boolean {
   );
 }
 
-function causeOf(message: string): string {
+function explainFailure(message: string): string {
   for (const [pattern, cause] of CAUSES) {
     const [matched] = pattern.exec(message) ?? [];
     if (matched !== undefined) return cause.replace("$&", matched);
@@ -74,7 +74,7 @@ function causeOf(message: string): string {
 }
 
 /** A timeout does not say why, so this asks the members. It does not log in, because a login needs a leader. */
-async function timeoutCause({ endpoints, tls }: ClientOptions): Promise<string> {
+async function diagnoseTimeout({ endpoints, tls }: ClientOptions): Promise<string> {
   const hasLeader = async (endpoint: string): Promise<boolean | undefined> => {
     const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
     // A member without a leader refuses this call before it checks the caller.
@@ -89,8 +89,8 @@ async function timeoutCause({ endpoints, tls }: ClientOptions): Promise<string> 
       client.close();
     }
   };
-  const answers = await Promise.all(endpoints.map(hasLeader));
-  if (answers.includes(true)) return "the request timed out. Check the members' load, or raise --command-timeout.";
-  if (answers.includes(false)) return NO_LEADER;
+  const results = await Promise.all(endpoints.map(hasLeader));
+  if (results.includes(true)) return "the request timed out. Check the members' load, or raise --command-timeout.";
+  if (results.includes(false)) return NO_LEADER;
   return "no member responded in time. Check --endpoints and the network, or raise --command-timeout.";
 }

@@ -7,7 +7,7 @@ import { KeySpace } from "../../client/key-space.ts";
 import { isUnderNohup } from "../../main/signals.ts";
 import { withClient } from "../client/with-client.ts";
 import { CommandError } from "../command-error.ts";
-import { typedCommand } from "../own-command.ts";
+import { commandForUser } from "../own-command.ts";
 import { DevMember, type MemberAddress } from "./dev-member.ts";
 import { DEV_FOLDER_PREFIX } from "./end-with-parent.ts";
 
@@ -22,12 +22,12 @@ export interface DevOptions {
 
 /** Runs the members until a signal comes or all have exited, then removes their data. */
 export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): Promise<void> {
-  const ports = Array.from({ length: count }, (_, at) => firstPort + PORT_STEP * at);
-  for (const port of ports.flatMap((client) => [client, client + 1])) await requireFree(port);
-  const addresses = ports.map((port, at): MemberAddress => ({
-    name: `m${String(at + 1)}`,
-    client: url(port),
-    peer: url(port + 1),
+  const ports = Array.from({ length: count }, (_, index) => firstPort + PORT_STEP * index);
+  for (const port of ports.flatMap((client) => [client, client + 1])) await requireFreePort(port);
+  const addresses = ports.map((port, index): MemberAddress => ({
+    name: `m${String(index + 1)}`,
+    client: loopbackUrl(port),
+    peer: loopbackUrl(port + 1),
   }));
   // The handlers stay: npm forwards Ctrl-C, so a second signal can arrive during the clean-up.
   const signalled = new Promise<void>((resolve) => {
@@ -59,11 +59,11 @@ async function serve(
   stopping: AbortSignal,
 ): Promise<void> {
   const startMs = performance.now();
-  await Promise.all(members.map((member) => member.untilReady()));
+  await Promise.all(members.map((member) => member.waitUntilReady()));
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const subject = members.length === 1 ? "1 member is" : `${String(members.length)} members are`;
   print(`${subject} ready after ${seconds} s, logs and data in ${folder}`);
-  if (isCheck) return check(members);
+  if (isCheck) return checkMembers(members);
   printNextSteps(members.map(({ address }) => address.client));
   await Promise.all(
     members.map(async ({ address, exited, log }) => {
@@ -75,7 +75,7 @@ async function serve(
 }
 
 function printNextSteps(endpoints: readonly string[]): void {
-  const kvorum = typedCommand();
+  const kvorum = commandForUser();
   print(`
 Try these in another terminal:
   export ETCDCTL_ENDPOINTS=${endpoints.join(",")}
@@ -85,10 +85,10 @@ Try these in another terminal:
 Ctrl-C stops the cluster and removes its data.`);
 }
 
-async function check(members: readonly DevMember[]): Promise<void> {
+async function checkMembers(members: readonly DevMember[]): Promise<void> {
   for (const { name, client } of members.map(({ address }) => address)) {
-    await withClient({ endpoints: [client] }, async (connected) => {
-      const keys = new KeySpace(connected);
+    await withClient({ endpoints: [client] }, async (connection) => {
+      const keys = new KeySpace(connection);
       await keys.put("check", name);
       if ((await keys.get("check"))?.text !== name)
         throw new CommandError(`${name} did not return the value that it stored`);
@@ -99,7 +99,7 @@ async function check(members: readonly DevMember[]): Promise<void> {
 }
 
 /** Without this check, another server on the port would answer the readiness probe and receive the user's writes. */
-async function requireFree(port: number): Promise<void> {
+async function requireFreePort(port: number): Promise<void> {
   const server = createServer().listen(port, "127.0.0.1");
   try {
     await once(server, "listening");
@@ -111,7 +111,7 @@ async function requireFree(port: number): Promise<void> {
   await once(server.close(), "close");
 }
 
-function url(port: number): string {
+function loopbackUrl(port: number): string {
   return `http://127.0.0.1:${String(port)}`;
 }
 

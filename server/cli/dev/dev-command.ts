@@ -21,17 +21,17 @@ export function addDevCommand(program: Command): void {
     .action(async (flags: { readonly members: string; readonly port: string; readonly check?: boolean }) => {
       const { runDevCluster } = await import("./dev-cluster.ts");
       await runDevCluster({
-        count: between(1, MEMBERS_MAX, "members", flags.members),
-        firstPort: between(1, FIRST_PORT_MAX, "port", flags.port),
+        count: parseIntegerInRange(1, MEMBERS_MAX, "members", flags.members),
+        firstPort: parseIntegerInRange(1, FIRST_PORT_MAX, "port", flags.port),
         isCheck: flags.check === true,
       });
     });
 }
 
-function between(least: number, most: number, flag: string, text: string): number {
-  if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+function parseIntegerInRange(min: number, max: number, flag: string, text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
   throw new CommandError(
-    `--${flag} takes a number from ${String(least)} to ${String(most)}, not "${text}"`,
+    `--${flag} takes a number from ${String(min)} to ${String(max)}, not "${text}"`,
     ExitCode.badArguments,
   );
 }

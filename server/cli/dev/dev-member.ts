@@ -2,15 +2,15 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { variableOf } from "../../config/environment.ts";
+import { flagVariableName } from "../../config/environment.ts";
 import { pause } from "../../timers/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { ownCommand } from "../own-command.ts";
 import { DEV_FOLDER_VARIABLE } from "./end-with-parent.ts";
 
-const START_LIMIT_MS = 120_000;
+const START_TIMEOUT_MS = 120_000;
 const POLL_MS = 50;
-const PROBE_LIMIT_MS = 2000;
+const PROBE_TIMEOUT_MS = 2000;
 const SHOWN_LOG_LINES = 5;
 
 /** A member's name and URLs. */
@@ -39,7 +39,7 @@ export class DevMember {
     };
     const env: NodeJS.ProcessEnv = { ...process.env, [DEV_FOLDER_VARIABLE]: folder };
     // These variables describe another member. A config file or WAL folder would put this one on that member's data.
-    for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[variableOf(flag)];
+    for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[flagVariableName(flag)];
     this.address = address;
     this.log = join(folder, `${address.name}.log`);
     const log = openSync(this.log, "a");
@@ -54,16 +54,17 @@ export class DevMember {
     this.exited = once(this.#child, "exit");
   }
 
-  async untilReady(): Promise<void> {
-    const deadlineMs = performance.now() + START_LIMIT_MS;
+  async waitUntilReady(): Promise<void> {
+    const deadlineMs = performance.now() + START_TIMEOUT_MS;
     while (performance.now() < deadlineMs) {
-      const signal = AbortSignal.timeout(PROBE_LIMIT_MS);
+      const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
       const response = await fetch(`${this.address.client}/readyz`, { signal }).catch(() => undefined);
       if (response?.ok === true) return;
-      if ((this.#child.exitCode ?? this.#child.signalCode) !== null) throw this.#failure("exited before it was ready");
+      if ((this.#child.exitCode ?? this.#child.signalCode) !== null)
+        throw this.#startupError("exited before it was ready");
       await pause(POLL_MS);
     }
-    throw this.#failure(`was not ready within ${String(START_LIMIT_MS / 1000)} s`);
+    throw this.#startupError(`was not ready within ${String(START_TIMEOUT_MS / 1000)} s`);
   }
 
   /** The data is about to be removed, so a graceful shutdown would save nothing. */
@@ -71,8 +72,8 @@ export class DevMember {
     this.#child.kill("SIGKILL");
   }
 
-  #failure(what: string): CommandError {
+  #startupError(problem: string): CommandError {
     const lines = readFileSync(this.log, "utf8").trimEnd().split("\n").slice(-SHOWN_LOG_LINES);
-    return new CommandError(`${this.address.name} ${what}. Its log ends with:\n${lines.join("\n")}`);
+    return new CommandError(`${this.address.name} ${problem}. Its log ends with:\n${lines.join("\n")}`);
   }
 }

@@ -9,10 +9,10 @@ export const DEV_FOLDER_PREFIX = "kvorum-cluster-";
  * Makes a member of `kvorum dev` remove the cluster's data and exit if its parent is killed. The member's standard input is
  * a pipe from the parent, which the kernel closes however the parent exits. Does nothing in any other member.
  */
-export function endWithParent(): void {
+export function exitWithParent(): void {
   const folder = process.env[DEV_FOLDER_VARIABLE];
   if (folder === undefined || !basename(folder).startsWith(DEV_FOLDER_PREFIX)) return;
-  const end = (): void => {
+  const cleanUpAndExit = (): void => {
     try {
       rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
     } finally {
@@ -20,5 +20,5 @@ export function endWithParent(): void {
     }
   };
   // The pipe must not keep a member alive that has refused to start.
-  process.stdin.on("close", end).resume().unref();
+  process.stdin.on("close", cleanUpAndExit).resume().unref();
 }

@@ -11,14 +11,14 @@ port.on("message", (job: HashingJob) => {
 });
 
 function run(job: HashingJob): HashingResult {
-  if (job.kind === "compare") return { isSame: isSame(job.password, job.hash) };
+  if (job.kind === "compare") return { isSame: matchesHash(job.password, job.hash) };
   // The form that etcd writes; the library's newer one differs in this letter only.
   const salt = genSaltSync(job.cost).replace(/^\$2[by]\$/, "$2a$");
   return { hash: hashSync(job.password, salt) };
 }
 
 /** What is stored may be anything: whoever changes a password may send the hash. */
-function isSame(password: string, hash: string): boolean {
+function matchesHash(password: string, hash: string): boolean {
   try {
     return compareSync(password, hash);
   } catch {

@@ -11,7 +11,7 @@ export const MAX_WAITING = 4096;
 /** Threads that hash at a time. They keep the process's priority: with a lower one, a login on a busy host takes seconds. */
 const MAX_THREADS = Math.min(availableParallelism(), 4);
 /** How often it is looked whether a job that runs is still wanted. */
-const LOOK_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 /** How long a job may keep a thread that others wait for. A hash says itself what it costs: up to days. */
 const MAX_RUN_MS = 60_000;
 /** The same module is TypeScript in the repository and JavaScript when built. */
@@ -32,17 +32,17 @@ export interface HashingResult {
 }
 
 /** Somebody who wants a result. */
-interface Asker {
+interface Waiter {
   readonly isWanted: () => boolean;
   readonly resolve: (result: HashingResult) => void;
   readonly reject: (error: Error) => void;
 }
 
 /** A job, and all who asked for the same: many clients log in as one user when a server has come back. */
-interface Waiting {
+interface PendingJob {
   readonly job: HashingJob;
   readonly name: string;
-  askers: Asker[];
+  waiters: Waiter[];
 }
 
 /**
@@ -52,11 +52,11 @@ interface Waiting {
 export class WorkerPasswordHasher implements PasswordHasher {
   readonly #cost: number;
   /** By name, in the order of their arrival. */
-  readonly #waiting = new Map<string, Waiting>();
-  readonly #running = new Map<Worker, Waiting>();
+  readonly #waiting = new Map<string, PendingJob>();
+  readonly #running = new Map<Worker, PendingJob>();
   readonly #idle: Worker[] = [];
-  #askers = 0;
-  #hashes = 0;
+  #waiterCount = 0;
+  #hashCount = 0;
 
   constructor(cost: number) {
     this.#cost = cost;
@@ -65,7 +65,7 @@ export class WorkerPasswordHasher implements PasswordHasher {
   async hash(password: string): Promise<string> {
     // No two are the same: each has a salt of its own.
     const job = { kind: "hash", password, cost: this.#cost } as const;
-    const { hash } = await this.#run(job, `hash ${String(this.#hashes++)}`, () => true);
+    const { hash } = await this.#run(job, `hash ${String(this.#hashCount++)}`, () => true);
     assert(hash !== undefined, "the worker returns the password's hash");
     return hash;
   }
@@ -82,54 +82,54 @@ export class WorkerPasswordHasher implements PasswordHasher {
     const unfinished = [...this.#running.values(), ...this.#waiting.values()];
     this.#running.clear();
     this.#waiting.clear();
-    for (const waiting of unfinished) this.#fail(waiting, new DomainError("stopped"));
+    for (const pending of unfinished) this.#fail(pending, new DomainError("stopped"));
     await Promise.all(workers.map((worker) => worker.terminate()));
   }
 
   #run(job: HashingJob, name: string, isWanted: () => boolean): Promise<HashingResult> {
-    if (this.#askers >= MAX_WAITING) return Promise.reject(new DomainError("too-many-requests"));
-    this.#askers++;
+    if (this.#waiterCount >= MAX_WAITING) return Promise.reject(new DomainError("too-many-requests"));
+    this.#waiterCount++;
     return new Promise((resolve, reject) => {
-      const asker = { isWanted, resolve, reject };
-      const same = this.#waiting.get(name) ?? [...this.#running.values()].find((running) => running.name === name);
-      if (same) same.askers.push(asker);
-      else this.#waiting.set(name, { job, name, askers: [asker] });
-      this.#next();
+      const waiter = { isWanted, resolve, reject };
+      const existing = this.#waiting.get(name) ?? [...this.#running.values()].find((running) => running.name === name);
+      if (existing) existing.waiters.push(waiter);
+      else this.#waiting.set(name, { job, name, waiters: [waiter] });
+      this.#dispatch();
     });
   }
 
-  #next(): void {
-    for (const waiting of this.#waiting.values()) {
+  #dispatch(): void {
+    for (const pending of this.#waiting.values()) {
       if (this.#running.size >= MAX_THREADS) return;
-      this.#waiting.delete(waiting.name);
-      this.#dropUnwanted(waiting);
-      if (waiting.askers.length === 0) continue;
-      const worker = this.#idle.pop() ?? this.#start();
-      this.#running.set(worker, waiting);
-      worker.postMessage(waiting.job, []);
-      this.#watch(worker, waiting, performance.now());
+      this.#waiting.delete(pending.name);
+      this.#dropUnwanted(pending);
+      if (pending.waiters.length === 0) continue;
+      const worker = this.#idle.pop() ?? this.#startWorker();
+      this.#running.set(worker, pending);
+      worker.postMessage(pending.job, []);
+      this.#watch(worker, pending, performance.now());
     }
   }
 
   /** Ends a thread whose job nobody wants any more, or that keeps out others for too long. */
-  #watch(worker: Worker, running: Waiting, startMs: number): void {
-    const look = (): void => {
+  #watch(worker: Worker, running: PendingJob, startMs: number): void {
+    const check = (): void => {
       if (this.#running.get(worker) !== running) return;
       this.#dropUnwanted(running);
       const isTooLong = this.#waiting.size > 0 && performance.now() - startMs >= MAX_RUN_MS;
-      if (running.askers.length > 0 && !isTooLong) {
+      if (running.waiters.length > 0 && !isTooLong) {
         this.#watch(worker, running, startMs);
         return;
       }
       this.#running.delete(worker);
       void worker.terminate();
       this.#fail(running, new DomainError("too-many-requests"));
-      this.#next();
+      this.#dispatch();
     };
-    after(LOOK_MS, look, { keepsAlive: false });
+    after(POLL_INTERVAL_MS, check, { keepsAlive: false });
   }
 
-  #start(): Worker {
+  #startWorker(): Worker {
     const worker = new Worker(WORKER_FILE);
     worker.unref();
     worker.on("message", (result: HashingResult) => {
@@ -139,30 +139,30 @@ export class WorkerPasswordHasher implements PasswordHasher {
       this.#running.delete(worker);
       this.#idle.push(worker);
       this.#dropUnwanted(done);
-      this.#askers -= done.askers.length;
-      for (const { resolve } of done.askers) resolve(result);
-      this.#next();
+      this.#waiterCount -= done.waiters.length;
+      for (const { resolve } of done.waiters) resolve(result);
+      this.#dispatch();
     });
     worker.on("error", (error) => {
       const failed = this.#running.get(worker);
       this.#running.delete(worker);
       if (failed) this.#fail(failed, error as Error);
-      this.#next();
+      this.#dispatch();
     });
     return worker;
   }
 
-  #dropUnwanted(waiting: Waiting): void {
-    const { wanted = [], unwanted = [] } = Object.groupBy(waiting.askers, ({ isWanted }) =>
+  #dropUnwanted(pending: PendingJob): void {
+    const { wanted = [], unwanted = [] } = Object.groupBy(pending.waiters, ({ isWanted }) =>
       isWanted() ? "wanted" : "unwanted",
     );
-    waiting.askers = wanted;
-    this.#askers -= unwanted.length;
+    pending.waiters = wanted;
+    this.#waiterCount -= unwanted.length;
     for (const { reject } of unwanted) reject(new DomainError("canceled"));
   }
 
-  #fail({ askers }: Waiting, error: Error): void {
-    this.#askers -= askers.length;
-    for (const { reject } of askers) reject(error);
+  #fail({ waiters }: PendingJob, error: Error): void {
+    this.#waiterCount -= waiters.length;
+    for (const { reject } of waiters) reject(error);
   }
 }

@@ -5,7 +5,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { TokenClaims, TokenSigner } from "../../ports/token-signer.ts";
 
 /** Tokens whose signature has been checked and need not be checked again: that would cost more than a Put. */
-const MAX_KNOWN_TOKENS = 1000;
+const MAX_CACHED_TOKENS = 1000;
 
 /** JSON Web Signature algorithms (RFC 7518, RFC 8037) by the kind of key that they need. */
 const METHODS = {
@@ -34,7 +34,7 @@ interface Keys {
   readonly verify: KeyObject | Uint8Array;
 }
 
-interface KnownToken {
+interface CachedToken {
   readonly claims: TokenClaims;
   /** Undefined: it does not expire. */
   readonly expirySeconds: number | undefined;
@@ -47,7 +47,7 @@ export class JwtSigner implements TokenSigner {
   readonly #ttlMs: number;
   readonly #clock: Clock;
   /** The one that was seen first goes first. */
-  readonly #known = new Map<string, KnownToken>();
+  readonly #cache = new Map<string, CachedToken>();
 
   private constructor(options: SignedTokenOptions, keys: Keys, clock: Clock) {
     this.#method = options.signMethod;
@@ -60,7 +60,7 @@ export class JwtSigner implements TokenSigner {
   static async open(options: SignedTokenOptions, clock: Clock): Promise<JwtSigner> {
     const signer = new JwtSigner(options, readKeys(options), clock);
     try {
-      await signer.#check(await signer.#probe());
+      await signer.#verifySignature(await signer.#probeToken());
     } catch (error) {
       throw new TokenKeyError(`the key cannot be used for ${options.signMethod}: ${(error as Error).message}`, {
         cause: error,
@@ -83,27 +83,27 @@ export class JwtSigner implements TokenSigner {
   }
 
   verify(token: string): TokenClaims | undefined | Promise<TokenClaims | undefined> {
-    const known = this.#known.get(token);
-    if (!known) return this.#check(token);
-    if (known.expirySeconds === undefined || known.expirySeconds > this.#clock.unixMs() / 1000) return known.claims;
-    this.#known.delete(token);
+    const cached = this.#cache.get(token);
+    if (!cached) return this.#verifySignature(token);
+    if (cached.expirySeconds === undefined || cached.expirySeconds > this.#clock.unixMs() / 1000) return cached.claims;
+    this.#cache.delete(token);
     return undefined;
   }
 
   /** A token to try the key with; without a private key one whose signature is wrong. */
-  async #probe(): Promise<string> {
+  async #probeToken(): Promise<string> {
     if (this.canSign) return this.sign({ username: "", revision: 0 });
-    return `${encoded({ alg: this.#method })}.${encoded({})}.AAAA`;
+    return `${encodeSegment({ alg: this.#method })}.${encodeSegment({})}.AAAA`;
   }
 
-  async #check(token: string): Promise<TokenClaims | undefined> {
+  async #verifySignature(token: string): Promise<TokenClaims | undefined> {
     try {
       const options = { algorithms: [this.#method], currentDate: new Date(this.#clock.unixMs()) };
       const { payload } = await jwtVerify(token, this.#keys.verify, options);
       const { username, revision, exp: expirySeconds } = payload;
       if (typeof username !== "string" || typeof revision !== "number") return undefined;
       const claims = { username, revision: Math.trunc(revision) };
-      this.#remember(token, { claims, expirySeconds });
+      this.#addToCache(token, { claims, expirySeconds });
       return claims;
     } catch (error) {
       // What is wrong with a token is the client's business; anything else is a bug.
@@ -112,23 +112,23 @@ export class JwtSigner implements TokenSigner {
     }
   }
 
-  #remember(token: string, known: KnownToken): void {
-    this.#known.set(token, known);
-    if (this.#known.size <= MAX_KNOWN_TOKENS) return;
-    for (const oldest of this.#known.keys()) {
-      this.#known.delete(oldest);
+  #addToCache(token: string, cached: CachedToken): void {
+    this.#cache.set(token, cached);
+    if (this.#cache.size <= MAX_CACHED_TOKENS) return;
+    for (const oldest of this.#cache.keys()) {
+      this.#cache.delete(oldest);
       break;
     }
   }
 }
 
 /** A part of a token. */
-function encoded(json: object): string {
+function encodeSegment(json: object): string {
   return Buffer.from(JSON.stringify(json)).toString("base64url");
 }
 
 function readKeys({ signMethod, publicKeyFile, privateKeyFile }: SignedTokenOptions): Keys {
-  const kind = kindOf(signMethod);
+  const kind = keyKindForMethod(signMethod);
   const secret = privateKeyFile === undefined ? undefined : readKeyFile(privateKeyFile);
   if (kind === "secret") {
     if (!secret || secret.length === 0)
@@ -142,14 +142,14 @@ function readKeys({ signMethod, publicKeyFile, privateKeyFile }: SignedTokenOpti
     if (!verify) throw new TokenKeyError(`${signMethod} needs a key: set priv-key or pub-key to a key file`);
     return { sign, verify };
   }
-  const own = createPublicKey(sign);
-  if (verify && !verify.equals(own)) throw new TokenKeyError("pub-key and priv-key are not a key pair");
-  return { sign, verify: own };
+  const derivedPublicKey = createPublicKey(sign);
+  if (verify && !verify.equals(derivedPublicKey)) throw new TokenKeyError("pub-key and priv-key are not a key pair");
+  return { sign, verify: derivedPublicKey };
 }
 
-function kindOf(method: string): KeyKind {
+function keyKindForMethod(method: string): KeyKind {
   for (const [kind, methods] of Object.entries(METHODS)) {
-    if (methods.some((known) => known === method)) return kind as KeyKind;
+    if (methods.some((candidate) => candidate === method)) return kind as KeyKind;
   }
   const all = Object.values(METHODS).flat().join(", ");
   throw new TokenKeyError(`sign-method is ${JSON.stringify(method)}: it must be one of ${all}`);

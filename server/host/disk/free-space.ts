@@ -2,7 +2,7 @@ import { statfs } from "node:fs/promises";
 import { DiskError } from "../../ports/disk-error.ts";
 
 /** LevelDB needs a few new files to open again. */
-const LEAST_FREE_FILES = 16;
+const MIN_FREE_INODES = 16;
 
 /**
  * The free space, in bytes, that an unprivileged process can use on a folder's file system. Returns 0 if the file
@@ -12,7 +12,7 @@ export async function freeBytes(folder: string): Promise<number> {
   try {
     const { bavail, bsize, files, ffree } = await statfs(folder);
     // Some file systems do not count their inodes.
-    return files > 0 && ffree < LEAST_FREE_FILES ? 0 : bavail * bsize;
+    return files > 0 && ffree < MIN_FREE_INODES ? 0 : bavail * bsize;
   } catch (error) {
     throw new DiskError("stat file system of", folder, error);
   }

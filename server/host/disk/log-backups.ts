@@ -17,26 +17,26 @@ export interface BackupRules {
 }
 
 const DAY_MS = 86_400_000;
-const COMPRESSED = ".gz";
-const TIME = /^(\d{4}-\d{2}-\d{2})T(\d{2})-(\d{2})-(\d{2}\.\d{3})$/;
+const GZIP_SUFFIX = ".gz";
+const TIMESTAMP_PATTERN = /^(\d{4}-\d{2}-\d{2})T(\d{2})-(\d{2})-(\d{2}\.\d{3})$/;
 
 /** Files that are being compressed, or wait for it. */
 const compressing = new Set<string>();
-let lastCompressed = Promise.resolve();
+let compressionQueue = Promise.resolve();
 
 /**
  * Rotates a log file: renames it to `name-2006-01-02T15-04-05.000.ext` and deletes the backups that the rules do not
  * keep. Compression runs later in the background, because 100 MB take seconds.
  */
-export function putAside(path: string, rules: BackupRules, now: Date): void {
-  const { folder, stem, extension } = partsOf(path);
-  renameSync(path, join(folder, `${stem}-${timeText(now, rules.isLocalTime)}${extension}`));
-  const backups = backupsOf(path, rules.isLocalTime);
-  const oldest = rules.maxAgeDays === 0 ? -Infinity : now.getTime() - rules.maxAgeDays * DAY_MS;
-  const kept = rules.maxBackups === 0 ? backups.length : rules.maxBackups;
+export function rotateLogFile(path: string, rules: BackupRules, now: Date): void {
+  const { folder, stem, extension } = splitPath(path);
+  renameSync(path, join(folder, `${stem}-${formatTimestamp(now, rules.isLocalTime)}${extension}`));
+  const backups = listBackups(path, rules.isLocalTime);
+  const cutoffMs = rules.maxAgeDays === 0 ? -Infinity : now.getTime() - rules.maxAgeDays * DAY_MS;
+  const keepCount = rules.maxBackups === 0 ? backups.length : rules.maxBackups;
   backups.forEach(({ file, unixMs }, position) => {
-    if (position >= kept || unixMs < oldest) rmSync(file, { force: true });
-    else if (rules.isCompressed && !file.endsWith(COMPRESSED)) compressLater(file);
+    if (position >= keepCount || unixMs < cutoffMs) rmSync(file, { force: true });
+    else if (rules.isCompressed && !file.endsWith(GZIP_SUFFIX)) compressLater(file);
   });
 }
 
@@ -46,30 +46,33 @@ interface Backup {
 }
 
 /** The newest first. */
-function backupsOf(path: string, isLocalTime: boolean): readonly Backup[] {
-  const { folder, stem, extension } = partsOf(path);
-  const found: Backup[] = [];
+function listBackups(path: string, isLocalTime: boolean): readonly Backup[] {
+  const { folder, stem, extension } = splitPath(path);
+  const backups: Backup[] = [];
   for (const name of readdirSync(folder)) {
-    const plain = name.endsWith(COMPRESSED) ? name.slice(0, -COMPRESSED.length) : name;
-    if (!plain.startsWith(`${stem}-`) || !plain.endsWith(extension)) continue;
-    const unixMs = timeOf(plain.slice(stem.length + 1, plain.length - extension.length), isLocalTime);
-    if (unixMs !== undefined) found.push({ file: join(folder, name), unixMs });
+    const uncompressedName = name.endsWith(GZIP_SUFFIX) ? name.slice(0, -GZIP_SUFFIX.length) : name;
+    if (!uncompressedName.startsWith(`${stem}-`) || !uncompressedName.endsWith(extension)) continue;
+    const unixMs = parseTimestamp(
+      uncompressedName.slice(stem.length + 1, uncompressedName.length - extension.length),
+      isLocalTime,
+    );
+    if (unixMs !== undefined) backups.push({ file: join(folder, name), unixMs });
   }
-  return found.toSorted((a, b) => b.unixMs - a.unixMs);
+  return backups.toSorted((a, b) => b.unixMs - a.unixMs);
 }
 
-function partsOf(path: string): { readonly folder: string; readonly stem: string; readonly extension: string } {
+function splitPath(path: string): { readonly folder: string; readonly stem: string; readonly extension: string } {
   const extension = extname(path);
   return { folder: dirname(path), stem: basename(path, extension), extension };
 }
 
-function timeText(time: Date, isLocal: boolean): string {
-  const shown = isLocal ? new Date(time.getTime() - time.getTimezoneOffset() * 60_000) : time;
-  return shown.toISOString().slice(0, -1).replaceAll(":", "-");
+function formatTimestamp(time: Date, isLocal: boolean): string {
+  const adjusted = isLocal ? new Date(time.getTime() - time.getTimezoneOffset() * 60_000) : time;
+  return adjusted.toISOString().slice(0, -1).replaceAll(":", "-");
 }
 
-function timeOf(text: string, isLocal: boolean): number | undefined {
-  const [, day, hours, minutes, seconds] = TIME.exec(text) ?? [];
+function parseTimestamp(text: string, isLocal: boolean): number | undefined {
+  const [, day, hours, minutes, seconds] = TIMESTAMP_PATTERN.exec(text) ?? [];
   if (day === undefined) return undefined;
   const unixMs = Date.parse(`${day}T${hours}:${minutes}:${seconds}${isLocal ? "" : "Z"}`);
   return Number.isNaN(unixMs) ? undefined : unixMs;
@@ -79,16 +82,16 @@ function timeOf(text: string, isLocal: boolean): number | undefined {
 function compressLater(file: string): void {
   if (compressing.has(file)) return;
   compressing.add(file);
-  lastCompressed = lastCompressed.then(async () => {
-    const fresh = `${file}${COMPRESSED}.new`;
-    await compress(file, fresh).catch(() => rm(fresh, { force: true }).catch(() => undefined));
+  compressionQueue = compressionQueue.then(async () => {
+    const tempPath = `${file}${GZIP_SUFFIX}.new`;
+    await compress(file, tempPath).catch(() => rm(tempPath, { force: true }).catch(() => undefined));
     compressing.delete(file);
   });
 }
 
 /** The compressed file is there under its name only when it is whole. */
-async function compress(file: string, fresh: string): Promise<void> {
-  await pipeline(createReadStream(file), createGzip(), createWriteStream(fresh, { mode: 0o600 }));
-  await rename(fresh, file + COMPRESSED);
+async function compress(file: string, tempPath: string): Promise<void> {
+  await pipeline(createReadStream(file), createGzip(), createWriteStream(tempPath, { mode: 0o600 }));
+  await rename(tempPath, file + GZIP_SUFFIX);
   await rm(file);
 }

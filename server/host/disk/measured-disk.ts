@@ -4,31 +4,31 @@ import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
 
 /** What is learned of a folder's files: how long writes and syncs took, in seconds, and how much was written. */
-export interface DiskMeasures {
+export interface DiskStats {
   readonly walWriteSeconds: Distribution;
   readonly walSyncSeconds: Distribution;
   walBytes: number;
 }
 
 /** The log's files, and not those that are only being prepared. */
-const SEGMENT = ".wal";
+const SEGMENT_SUFFIX = ".wal";
 
 /**
  * Wraps a disk to record the write latency, sync latency and bytes written of the WAL segments in `folder`. All other
  * calls pass through.
  */
-export function measuredDisk(disk: Disk, folder: string, measures: DiskMeasures): Disk {
+export function measuredDisk(disk: Disk, folder: string, stats: DiskStats): Disk {
   return {
-    ...methodsOf(disk),
+    ...diskMethods(disk),
     async open(path, mode) {
       const file = await disk.open(path, mode);
-      const isSegment = mode !== "read" && path.endsWith(SEGMENT) && dirname(path) === folder;
-      return isSegment ? measuredFile(file, measures) : file;
+      const isSegment = mode !== "read" && path.endsWith(SEGMENT_SUFFIX) && dirname(path) === folder;
+      return isSegment ? measuredFile(file, stats) : file;
     },
   };
 }
 
-function methodsOf(disk: Disk): Disk {
+function diskMethods(disk: Disk): Disk {
   return {
     open: (path, mode) => disk.open(path, mode),
     list: (path) => disk.list(path),
@@ -41,26 +41,26 @@ function methodsOf(disk: Disk): Disk {
   };
 }
 
-function measuredFile(file: DiskFile, measures: DiskMeasures): DiskFile {
+function measuredFile(file: DiskFile, stats: DiskStats): DiskFile {
   return {
     ...fileMethods(file),
     async write(buffers, position) {
       const startMs = performance.now();
       await file.write(buffers, position);
-      measures.walWriteSeconds.observe((performance.now() - startMs) / 1000);
-      for (const { length } of buffers) measures.walBytes += length;
+      stats.walWriteSeconds.observe((performance.now() - startMs) / 1000);
+      for (const { length } of buffers) stats.walBytes += length;
     },
     async datasync() {
       const startMs = performance.now();
       await file.datasync();
-      measures.walSyncSeconds.observe((performance.now() - startMs) / 1000);
+      stats.walSyncSeconds.observe((performance.now() - startMs) / 1000);
     },
     // The system does not say which part of the time went to the write: it counts as a sync.
     async writeSynced(bytes, position) {
       const startMs = performance.now();
       await file.writeSynced(bytes, position);
-      measures.walSyncSeconds.observe((performance.now() - startMs) / 1000);
-      measures.walBytes += bytes.length;
+      stats.walSyncSeconds.observe((performance.now() - startMs) / 1000);
+      stats.walBytes += bytes.length;
     },
   };
 }

@@ -29,16 +29,16 @@ const OPEN_FLAGS = {
  */
 export const nodeDisk: Disk = {
   async open(file, mode) {
-    const descriptor = await call<number>("open", file, (done) => fs.open(file, OPEN_FLAGS[mode], FILE_MODE, done));
+    const descriptor = await callFs<number>("open", file, (done) => fs.open(file, OPEN_FLAGS[mode], FILE_MODE, done));
     return new NodeFile(file, descriptor);
   },
   async list(folder) {
-    const names = await call<string[]>("list", folder, (done) => fs.readdir(folder, done));
+    const names = await callFs<string[]>("list", folder, (done) => fs.readdir(folder, done));
     return names.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   },
   async exists(file) {
     try {
-      await call("stat", file, (done) => fs.stat(file, done));
+      await callFs("stat", file, (done) => fs.stat(file, done));
       return true;
     } catch (error) {
       if (error instanceof DiskError && (error.code === "ENOENT" || error.code === "ENOTDIR")) return false;
@@ -47,23 +47,25 @@ export const nodeDisk: Disk = {
   },
   async makeFolder(folder) {
     try {
-      await call("create directory", folder, (done) => fs.mkdir(folder, { recursive: true, mode: FOLDER_MODE }, done));
+      await callFs("create directory", folder, (done) =>
+        fs.mkdir(folder, { recursive: true, mode: FOLDER_MODE }, done),
+      );
     } catch (error) {
-      throw await whyNoFolder(folder, error);
+      throw await diagnoseMkdirFailure(folder, error);
     }
   },
   async rename(from, to) {
-    await call("rename", from, (done) => fs.rename(from, to, done));
+    await callFs("rename", from, (done) => fs.rename(from, to, done));
   },
   async remove(file) {
-    await call("remove", file, (done) => fs.rm(file, { recursive: true, force: true }, done));
+    await callFs("remove", file, (done) => fs.rm(file, { recursive: true, force: true }, done));
   },
   async syncFolder(folder) {
-    const descriptor = await call<number>("open directory", folder, (done) => fs.open(folder, O_RDONLY, done));
+    const descriptor = await callFs<number>("open directory", folder, (done) => fs.open(folder, O_RDONLY, done));
     try {
-      await call("sync directory", folder, (done) => fs.fsync(descriptor, done));
+      await callFs("sync directory", folder, (done) => fs.fsync(descriptor, done));
     } finally {
-      await call("close directory", folder, (done) => fs.close(descriptor, done));
+      await callFs("close directory", folder, (done) => fs.close(descriptor, done));
     }
   },
   lock: (file) => holdProcessLock(path.resolve(file)),
@@ -73,13 +75,13 @@ export const nodeDisk: Disk = {
  * Why a folder cannot be made. On a disk that is read-only Node says that a parent is missing, and where a link leads to a
  * volume that is not mounted, that it is no folder.
  */
-async function whyNoFolder(folder: string, error: unknown): Promise<unknown> {
+async function diagnoseMkdirFailure(folder: string, error: unknown): Promise<unknown> {
   const parent = path.dirname(folder);
-  if (parent !== folder && !fs.existsSync(parent)) return whyNoFolder(parent, error);
+  if (parent !== folder && !fs.existsSync(parent)) return diagnoseMkdirFailure(parent, error);
   const target = await fs.promises.readlink(folder).catch(() => undefined);
   if (target !== undefined)
     return new DiskError("create directory", folder, `it is a symbolic link to ${target}, which does not exist`);
-  return call("create directory", folder, (done) => fs.mkdir(folder, { mode: FOLDER_MODE }, done)).then(
+  return callFs("create directory", folder, (done) => fs.mkdir(folder, { mode: FOLDER_MODE }, done)).then(
     () => error,
     (reason: unknown) => reason,
   );
@@ -90,7 +92,7 @@ class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
   /** A second one, with O_DSYNC, from the first synced write on. */
-  #syncing: Promise<number | undefined> | undefined;
+  #dsyncDescriptor: Promise<number | undefined> | undefined;
 
   constructor(file: string, descriptor: number) {
     this.path = file;
@@ -98,60 +100,62 @@ class NodeFile implements DiskFile {
   }
 
   async write(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    let left = buffers.filter((buffer) => buffer.length > 0);
-    let at = position;
-    while (left.length > 0) {
-      const now = left.slice(0, MAX_BUFFERS_PER_CALL);
-      const from = at;
-      const written = await call<number>("write", this.path, (done) => fs.writev(this.#descriptor, now, from, done));
-      left = afterBytes(left, written);
-      at += written;
+    let remaining = buffers.filter((buffer) => buffer.length > 0);
+    let offset = position;
+    while (remaining.length > 0) {
+      const batch = remaining.slice(0, MAX_BUFFERS_PER_CALL);
+      const from = offset;
+      const written = await callFs<number>("write", this.path, (done) =>
+        fs.writev(this.#descriptor, batch, from, done),
+      );
+      remaining = skipBytes(remaining, written);
+      offset += written;
     }
   }
 
   async writeSynced(bytes: Uint8Array, position: number): Promise<void> {
-    const descriptor = await this.#syncingDescriptor();
+    const descriptor = await this.#getDsyncDescriptor();
     if (descriptor === undefined) return this.write([bytes], position).then(() => this.datasync());
-    for (let at = 0; at < bytes.length;) {
-      const from = at;
-      at += await call<number>("write", this.path, (done) =>
+    for (let offset = 0; offset < bytes.length;) {
+      const from = offset;
+      offset += await callFs<number>("write", this.path, (done) =>
         fs.write(descriptor, bytes, from, bytes.length - from, position + from, done),
       );
     }
   }
 
-  #syncingDescriptor(): Promise<number | undefined> {
-    return (this.#syncing ??= this.#openSyncing());
+  #getDsyncDescriptor(): Promise<number | undefined> {
+    return (this.#dsyncDescriptor ??= this.#openDsyncDescriptor());
   }
 
   /** By the first descriptor, not by the name, which may be another file's by now. Undefined: there is no /proc, or no descriptor left. */
-  async #openSyncing(): Promise<number | undefined> {
+  async #openDsyncDescriptor(): Promise<number | undefined> {
     if (!HAS_SYNCED_WRITES) return undefined;
     const link = `/proc/self/fd/${String(this.#descriptor)}`;
-    return call<number>("open", this.path, (done) => fs.open(link, O_WRONLY | O_DSYNC, done)).catch(() => undefined);
+    return callFs<number>("open", this.path, (done) => fs.open(link, O_WRONLY | O_DSYNC, done)).catch(() => undefined);
   }
 
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     // Not from Buffer's pool: the caller may keep it. Not zeroed: what was not read is cut off.
-    const whole = into ?? Buffer.allocUnsafeSlow(length);
+    const buffer = into ?? Buffer.allocUnsafeSlow(length);
     let filled = 0;
     while (filled < length) {
       const from = filled;
-      const count = await call<number>("read", this.path, (done) =>
-        fs.read(this.#descriptor, whole, from, length - from, position + from, done),
+      const count = await callFs<number>("read", this.path, (done) =>
+        fs.read(this.#descriptor, buffer, from, length - from, position + from, done),
       );
       if (count === 0) break;
       filled += count;
     }
-    return new Uint8Array(whole.buffer, whole.byteOffset, filled);
+    return new Uint8Array(buffer.buffer, buffer.byteOffset, filled);
   }
 
   async datasync(): Promise<void> {
-    await call("fdatasync", this.path, (done) => fs.fdatasync(this.#descriptor, done));
+    await callFs("fdatasync", this.path, (done) => fs.fdatasync(this.#descriptor, done));
   }
 
   async size(): Promise<number> {
-    const stats = await call<fs.Stats>("stat", this.path, (done) => fs.fstat(this.#descriptor, done));
+    const stats = await callFs<fs.Stats>("stat", this.path, (done) => fs.fstat(this.#descriptor, done));
     return stats.size;
   }
 
@@ -168,7 +172,7 @@ class NodeFile implements DiskFile {
 
   async fillHole(position: number, length: number): Promise<void> {
     // An fdatasync that fails is about earlier writes too, and must not be passed over.
-    if ((await this.#syncingDescriptor()) === undefined) return;
+    if ((await this.#getDsyncDescriptor()) === undefined) return;
     try {
       await this.writeSynced(new Uint8Array(length), position);
     } catch (error) {
@@ -177,31 +181,31 @@ class NodeFile implements DiskFile {
   }
 
   async truncate(size: number): Promise<void> {
-    await call("truncate", this.path, (done) => fs.ftruncate(this.#descriptor, size, done));
+    await callFs("truncate", this.path, (done) => fs.ftruncate(this.#descriptor, size, done));
   }
 
   async close(): Promise<void> {
-    for (const descriptor of [await this.#syncing, this.#descriptor])
-      if (descriptor !== undefined) await call("close", this.path, (done) => fs.close(descriptor, done));
+    for (const descriptor of [await this.#dsyncDescriptor, this.#descriptor])
+      if (descriptor !== undefined) await callFs("close", this.path, (done) => fs.close(descriptor, done));
   }
 }
 
 /** What is left of the buffers after a write that may have been short. */
-function afterBytes(buffers: readonly Uint8Array[], written: number): Uint8Array[] {
-  let rest = written;
-  const left: Uint8Array[] = [];
+function skipBytes(buffers: readonly Uint8Array[], written: number): Uint8Array[] {
+  let bytesToSkip = written;
+  const remaining: Uint8Array[] = [];
   for (const buffer of buffers) {
-    if (rest >= buffer.length) rest -= buffer.length;
+    if (bytesToSkip >= buffer.length) bytesToSkip -= buffer.length;
     else {
-      left.push(rest === 0 ? buffer : buffer.subarray(rest));
-      rest = 0;
+      remaining.push(bytesToSkip === 0 ? buffer : buffer.subarray(bytesToSkip));
+      bytesToSkip = 0;
     }
   }
-  return left;
+  return remaining;
 }
 
 /** Callback functions of node:fs are quicker than fs/promises, and their errors get the path here. */
-function call<T = unknown>(
+function callFs<T = unknown>(
   operation: string,
   file: string,
   run: (done: (error: Error | null, result?: T) => void) => void,

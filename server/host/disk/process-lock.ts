@@ -1,7 +1,7 @@
 import * as fs from "node:fs/promises";
 import type { DiskLock } from "../../ports/disk.ts";
 import { DiskError } from "../../ports/disk-error.ts";
-import { openDatabase, settle } from "../leveldb/leveldown-database.ts";
+import { openDatabase, callLeveldown } from "../leveldb/leveldown-database.ts";
 
 /**
  * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB in a folder of its own: LevelDB holds
@@ -15,18 +15,19 @@ import { openDatabase, settle } from "../leveldb/leveldown-database.ts";
 export async function holdProcessLock(folder: string): Promise<DiskLock> {
   try {
     await fs.mkdir(folder, { recursive: true, mode: 0o700 });
-    const database = await openDatabase(folder, SMALL);
-    return { release: () => settle<void>("unlock", folder, (done) => database.close(done)) };
+    const database = await openDatabase(folder, MINIMAL_OPTIONS);
+    return { release: () => callLeveldown<void>("unlock", folder, (done) => database.close(done)) };
   } catch (error) {
-    if (isHeld(error)) throw new DiskError("lock", folder, new Error("held by another process", { cause: error }));
+    if (isLockHeldError(error))
+      throw new DiskError("lock", folder, new Error("held by another process", { cause: error }));
     throw error instanceof DiskError ? error : new DiskError("lock", folder, error);
   }
 }
 
 /** Nothing is ever written: no cache, the smallest write buffer. */
-const SMALL = { cacheSize: 0, writeBufferSize: 64 * 1024, maxFileSize: 1024 * 1024 };
+const MINIMAL_OPTIONS = { cacheSize: 0, writeBufferSize: 64 * 1024, maxFileSize: 1024 * 1024 };
 
 /** LevelDB's words: "IO error: lock …/LOCK: Resource temporarily unavailable" or "… already held by process". */
-function isHeld(error: unknown): boolean {
+function isLockHeldError(error: unknown): boolean {
   return error instanceof Error && /lock .*LOCK: (Resource temporarily unavailable|already held)/.test(error.message);
 }

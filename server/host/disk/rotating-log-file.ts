@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
-import { putAside, type BackupRules } from "./log-backups.ts";
+import { rotateLogFile, type BackupRules } from "./log-backups.ts";
 
 /** When a file is put aside, and what becomes of the ones that were. */
 export interface LogFileRotation extends BackupRules {
@@ -53,19 +53,19 @@ export class RotatingLogFile {
 
   #append(bytes: Uint8Array): void {
     const { maxBytes } = this.#rotation ?? { maxBytes: Infinity };
-    if (this.#bytes > 0 && this.#bytes + bytes.length > maxBytes) this.#putAside();
+    if (this.#bytes > 0 && this.#bytes + bytes.length > maxBytes) this.#rotate();
     const descriptor = this.#descriptor ?? this.#open();
     for (let written = 0; written < bytes.length;) {
-      const more = writeSync(descriptor, bytes, written);
-      written += more;
-      this.#bytes += more;
+      const count = writeSync(descriptor, bytes, written);
+      written += count;
+      this.#bytes += count;
       this.#isTorn = written < bytes.length;
     }
   }
 
-  #putAside(): void {
+  #rotate(): void {
     this.close();
-    if (this.#rotation) putAside(this.#path, this.#rotation, new Date());
+    if (this.#rotation) rotateLogFile(this.#path, this.#rotation, new Date());
     this.#open();
   }
 }

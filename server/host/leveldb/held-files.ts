@@ -10,8 +10,8 @@ export interface HeldFilesOptions {
   /** The newest files are held, which are the first to go. */
   readonly maxFiles: number;
   /** With less room on the disk nothing is held: a deleted file keeps its blocks until the next look. */
-  readonly leastFreeBytes: number;
-  readonly lookEveryMs: number;
+  readonly minFreeBytes: number;
+  readonly refreshIntervalMs: number;
 }
 
 /**
@@ -24,46 +24,48 @@ export class HeldFiles {
   readonly #folder: string;
   readonly #options: HeldFilesOptions;
   readonly #held = new Map<string, FileHandle>();
-  #looking: Promise<void> = Promise.resolve();
+  #refreshing: Promise<void> = Promise.resolve();
   #timer: RunningTimer | undefined;
   #isStopped = false;
 
   constructor(folder: string, options: HeldFilesOptions) {
     this.#folder = folder;
     this.#options = options;
-    this.#lookLater();
+    this.#scheduleRefresh();
   }
 
   /** Resolves when the room of all files that have been deleted so far is free. Never rejects: the store does without this. */
-  look(): Promise<void> {
-    return (this.#looking = this.#looking.then(async () => this.#hold(await this.#wanted().catch(() => []))));
+  refresh(): Promise<void> {
+    return (this.#refreshing = this.#refreshing.then(async () =>
+      this.#hold(await this.#listFilesToHold().catch(() => [])),
+    ));
   }
 
   /** Holds nothing any more. */
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
-    return this.look();
+    return this.refresh();
   }
 
-  #lookLater(): void {
+  #scheduleRefresh(): void {
     if (this.#isStopped) return;
-    const run = (): void => void this.look().then(() => this.#lookLater());
-    this.#timer = after(this.#options.lookEveryMs, run, { keepsAlive: false });
+    const run = (): void => void this.refresh().then(() => this.#scheduleRefresh());
+    this.#timer = after(this.#options.refreshIntervalMs, run, { keepsAlive: false });
   }
 
-  async #wanted(): Promise<readonly string[]> {
-    const { maxFiles, leastFreeBytes } = this.#options;
-    if (this.#isStopped || (await freeBytes(this.#folder)) < leastFreeBytes) return [];
+  async #listFilesToHold(): Promise<readonly string[]> {
+    const { maxFiles, minFreeBytes } = this.#options;
+    if (this.#isStopped || (await freeBytes(this.#folder)) < minFreeBytes) return [];
     const names = (await readdir(this.#folder)).filter((name) => DELETED_BY_LEVELDB.test(name));
     return names.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10)).slice(0, maxFiles);
   }
 
   /** One file at a time: the pool's threads are counted. */
   async #hold(names: readonly string[]): Promise<void> {
-    const wanted = new Set(names);
+    const namesToHold = new Set(names);
     for (const [name, file] of this.#held) {
-      if (wanted.has(name)) continue;
+      if (namesToHold.has(name)) continue;
       this.#held.delete(name);
       await file.close().catch(() => undefined);
     }

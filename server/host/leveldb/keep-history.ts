@@ -4,7 +4,7 @@ import type { StoreOperation } from "../../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
-import { settle } from "./leveldown-database.ts";
+import { callLeveldown } from "./leveldown-database.ts";
 import { RECORDS, type ScanHistory } from "./scan-history.ts";
 
 /** Operations that are examined in one event-loop iteration. */
@@ -23,12 +23,14 @@ export async function keepHistory(
   for (let from = 0; from < operations.length; from += SLICE_OPERATIONS) {
     if (from > 0) await nextTurn();
     const slice = operations.slice(from, from + SLICE_OPERATIONS);
-    const fresh = histories.filter(({ appendedFrom }) => appendedFrom === undefined);
-    const firstRecord = fresh.length > 0 ? slice.find(isRecordPut) : undefined;
+    const withoutAppendPoint = histories.filter(({ appendedFrom }) => appendedFrom === undefined);
+    const firstRecord = withoutAppendPoint.length > 0 ? slice.find(isRecordPut) : undefined;
     if (firstRecord && !(await hasRecordsFrom(database, folder, firstRecord.key))) {
-      for (const history of fresh) history.appendedFrom = byteString(firstRecord.key);
+      for (const history of withoutAppendPoint) history.appendedFrom = byteString(firstRecord.key);
     }
-    const keys = slice.map(({ key }) => byteString(key)).filter((key) => histories.some((each) => each.needs(key)));
+    const keys = slice
+      .map(({ key }) => byteString(key))
+      .filter((key) => histories.some((history) => history.needs(key)));
     if (keys.length > 0) await keepValues(database, folder, histories, keys);
   }
 }
@@ -45,9 +47,9 @@ async function hasRecordsFrom(database: LevelDown, folder: string, key: Uint8Arr
     values: false,
   });
   try {
-    return (await settle("read", folder, (done) => iterator.next(done))) !== undefined;
+    return (await callLeveldown("read", folder, (done) => iterator.next(done))) !== undefined;
   } finally {
-    await settle("end scan", folder, (done) => iterator.end(done));
+    await callLeveldown("end scan", folder, (done) => iterator.end(done));
   }
 }
 
@@ -57,11 +59,11 @@ async function keepValues(
   histories: readonly ScanHistory[],
   keys: readonly ByteString[],
 ): Promise<void> {
-  const values = await settle<(Buffer | undefined)[]>("read", folder, (done) =>
+  const values = await callLeveldown<(Buffer | undefined)[]>("read", folder, (done) =>
     database.getMany(keys.map(bytesOf) as Buffer[], done as never),
   );
-  for (const [at, key] of keys.entries()) {
-    const value = values[at];
+  for (const [index, key] of keys.entries()) {
+    const value = values[index];
     for (const history of histories) if (history.needs(key)) history.keep(key, value && plainBytes(value));
   }
 }

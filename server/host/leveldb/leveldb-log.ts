@@ -15,35 +15,36 @@ const MASK_DELTA = 0xa282ead8;
  * corruption.
  */
 export class LogInspector {
-  #blocks = 0;
-  #damagedAt: number | undefined;
-  #isGap = false;
+  #blockCount = 0;
+  #damageOffset: number | undefined;
+  #hasGap = false;
 
   /** Where the damage is, if later batches are there; undefined while the log is fit to be read. */
-  get gapAt(): number | undefined {
-    return this.#isGap ? this.#damagedAt : undefined;
+  get gapOffset(): number | undefined {
+    return this.#hasGap ? this.#damageOffset : undefined;
   }
 
   /** The next block; only the last may be short. */
-  block(bytes: Uint8Array): void {
-    const start = this.#blocks++ * LOG_BLOCK_BYTES;
+  addBlock(bytes: Uint8Array): void {
+    const start = this.#blockCount++ * LOG_BLOCK_BYTES;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    for (let at = 0; at + HEADER_BYTES <= bytes.length;) {
-      const end = at + HEADER_BYTES + view.getUint16(at + 4, true);
-      const type = view.getUint8(at + 6);
-      const isIntact = end <= bytes.length && type >= FULL && type <= LAST && isChecked(view, bytes, at, end);
+    for (let offset = 0; offset + HEADER_BYTES <= bytes.length;) {
+      const end = offset + HEADER_BYTES + view.getUint16(offset + 4, true);
+      const type = view.getUint8(offset + 6);
+      const isIntact =
+        end <= bytes.length && type >= FULL && type <= LAST && hasValidChecksum(view, bytes, offset, end);
       if (!isIntact) {
-        this.#damagedAt ??= start + at;
+        this.#damageOffset ??= start + offset;
         return;
       }
-      if (this.#damagedAt !== undefined && type <= FIRST) this.#isGap = true;
-      at = end;
+      if (this.#damageOffset !== undefined && type <= FIRST) this.#hasGap = true;
+      offset = end;
     }
   }
 }
 
-function isChecked(view: DataView, bytes: Uint8Array, at: number, end: number): boolean {
-  const crc = crc32c(bytes, 0, at + HEADER_BYTES - 1, end);
+function hasValidChecksum(view: DataView, bytes: Uint8Array, offset: number, end: number): boolean {
+  const crc = crc32c(bytes, 0, offset + HEADER_BYTES - 1, end);
   const masked = (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
-  return masked === view.getUint32(at, true);
+  return masked === view.getUint32(offset, true);
 }

@@ -5,7 +5,7 @@ import { DAMAGE_ADVICE, DiskError } from "../../ports/disk-error.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 
 /** How LevelDB says that files are missing or do not hold what they should. */
-const DAMAGE = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
+const DAMAGE_PATTERN = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
 
 /**
  * Checks a store's files before LevelDB opens them, and rejects two kinds of damage that LevelDB would not report. If a
@@ -17,20 +17,24 @@ export async function checkFiles(folder: string): Promise<void> {
   if (!names.includes("CURRENT") && names.some((name) => /^\d+\.(ldb|log)$/.test(name))) {
     throw new DiskError("open", folder, new Error(`the CURRENT file is missing: ${DAMAGE_ADVICE}`));
   }
-  for (const name of names.filter((each) => each.endsWith(".log"))) {
+  for (const name of names.filter((fileName) => fileName.endsWith(".log"))) {
     const file = path.join(folder, name);
-    const gapAt = await findGap(file).catch((error: unknown) => {
+    const gapOffset = await findGap(file).catch((error: unknown) => {
       throw new DiskError("read", file, error);
     });
-    if (gapAt === undefined) continue;
-    throw new DiskError("open", file, new Error(`the file is corrupt at offset ${String(gapAt)}: ${DAMAGE_ADVICE}`));
+    if (gapOffset === undefined) continue;
+    throw new DiskError(
+      "open",
+      file,
+      new Error(`the file is corrupt at offset ${String(gapOffset)}: ${DAMAGE_ADVICE}`),
+    );
   }
 }
 
 /** Of a store that LevelDB cannot open, says what to do as well. */
 export function withAdvice(error: unknown, folder: string): unknown {
   const cause = error instanceof DiskError ? error.cause : undefined;
-  if (!DAMAGE.test(messageOf(cause))) return error;
+  if (!DAMAGE_PATTERN.test(messageOf(cause))) return error;
   return new DiskError("open", folder, new Error(`${messageOf(cause)}: ${DAMAGE_ADVICE}`, { cause }));
 }
 
@@ -41,8 +45,8 @@ async function findGap(file: string): Promise<number | undefined> {
     const block = Buffer.alloc(LOG_BLOCK_BYTES);
     for (;;) {
       const { bytesRead } = await handle.read(block, 0, LOG_BLOCK_BYTES);
-      inspector.block(block.subarray(0, bytesRead));
-      if (bytesRead < LOG_BLOCK_BYTES || inspector.gapAt !== undefined) return inspector.gapAt;
+      inspector.addBlock(block.subarray(0, bytesRead));
+      if (bytesRead < LOG_BLOCK_BYTES || inspector.gapOffset !== undefined) return inspector.gapOffset;
     }
   } finally {
     await handle.close();

@@ -24,17 +24,17 @@ export interface DatabaseOptions {
  */
 export async function openDatabase(location: string, options: DatabaseOptions): Promise<LevelDown> {
   // It would turn whatever is no Buffer into text, while its native part takes any array of bytes.
-  const database = Object.assign(leveldown(location), { _serializeKey: asItIs, _serializeValue: asItIs });
-  await settle("open", location, (done) => database.open({ ...options }, done));
+  const database = Object.assign(leveldown(location), { _serializeKey: identity, _serializeValue: identity });
+  await callLeveldown("open", location, (done) => database.open({ ...options }, done));
   return database;
 }
 
-function asItIs(bytes: unknown): unknown {
+function identity(bytes: unknown): unknown {
   return bytes;
 }
 
 /** Turns one callback of leveldown into a promise whose error names operation and folder. */
-export function settle<T = unknown>(
+export function callLeveldown<T = unknown>(
   operation: string,
   location: string,
   run: (done: (error: Error | null | undefined, result?: T) => void) => void,
@@ -48,13 +48,13 @@ export function settle<T = unknown>(
 }
 
 /** LevelDB passes on the system's words without the short name by which others know what they mean. */
-const CODES: readonly (readonly [text: string, code: string])[] = [
+const ERROR_CODES: readonly (readonly [text: string, code: string])[] = [
   ["No space left on device", "ENOSPC"],
   ["Disk quota exceeded", "EDQUOT"],
   ["Too many open files", "EMFILE"],
 ];
 
 function withCode(error: Error): Error {
-  const code = CODES.find(([text]) => error.message.includes(text))?.[1];
+  const code = ERROR_CODES.find(([text]) => error.message.includes(text))?.[1];
   return code === undefined ? error : Object.assign(error, { code });
 }

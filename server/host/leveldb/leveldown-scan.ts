@@ -1,9 +1,9 @@
 import type { LevelDownIterator } from "leveldown";
-import { ScanCutError } from "../../backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../backend/scan-cut-error.ts";
 import type { StoreRange, StoreRow, StoreScan } from "../../backend/store.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
-import { settle } from "./leveldown-database.ts";
+import { callLeveldown } from "./leveldown-database.ts";
 import { RECORDS, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
@@ -12,7 +12,7 @@ export interface ScanOptions {
   readonly range: StoreRange;
   readonly open: (span: KeySpan) => LevelDownIterator;
   /** The write that was under way when the scan was opened. It is part of the view. */
-  readonly writing: Promise<void> | undefined;
+  readonly pendingWrite: Promise<void> | undefined;
   /** Runs a read when it has its place in libuv's pool and the database is open. */
   readonly read: <T>(read: () => Promise<T>) => Promise<T>;
   readonly onClosed: (scan: LeveldownScan) => void;
@@ -37,13 +37,13 @@ interface Cursor {
 export class LeveldownScan implements StoreScan {
   readonly history: ScanHistory;
   readonly #options: ScanOptions;
-  readonly #ended = Promise.withResolvers<void>();
+  readonly #closed = Promise.withResolvers<void>();
   /** The first key that has not been returned; undefined at the end. */
   #position: ByteString | undefined;
   #cursor: Cursor | undefined;
   #reading: Promise<unknown> = Promise.resolve();
   #released: Promise<void> = Promise.resolve();
-  #isCut = false;
+  #isAborted = false;
 
   constructor(options: ScanOptions) {
     this.#options = options;
@@ -52,12 +52,12 @@ export class LeveldownScan implements StoreScan {
   }
 
   /** Resolves when the scan is closed and LevelDB keeps nothing for it. */
-  get ended(): Promise<void> {
-    return this.#ended.promise;
+  get closed(): Promise<void> {
+    return this.#closed.promise;
   }
 
   async next(byteLimit: number): Promise<readonly StoreRow[]> {
-    await this.#options.writing;
+    await this.#options.pendingWrite;
     // The rows of the slices before are garbage by now.
     collectYoungAfter(byteLimit);
     for (;;) {
@@ -70,9 +70,9 @@ export class LeveldownScan implements StoreScan {
   }
 
   async #slice(from: ByteString, byteLimit: number): Promise<ScanSlice> {
-    this.#checkNotCut();
+    this.#throwIfAborted();
     const current = await this.#currentRows(from, byteLimit);
-    this.#checkNotCut();
+    this.#throwIfAborted();
     const slice = this.history.undo(current.rows, { from, to: current.next }, byteLimit);
     // The iterator is ahead of the scan.
     if (slice.next !== current.next) void this.release();
@@ -84,12 +84,12 @@ export class LeveldownScan implements StoreScan {
     const { span, appendedFrom } = this.history;
     if (this.history.isAppended(from)) {
       void this.release();
-      return { rows: [], next: least(RECORDS.to, span.to) };
+      return { rows: [], next: minKey(RECORDS.to, span.to) };
     }
-    const to = appendedFrom !== undefined && from < appendedFrom ? least(appendedFrom, span.to) : span.to;
+    const to = appendedFrom !== undefined && from < appendedFrom ? minKey(appendedFrom, span.to) : span.to;
     const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }), to });
-    const reading = settle<Gathered>("scan", this.#options.folder, (done) =>
-      gather(cursor.iterator, [], byteLimit, done),
+    const reading = callLeveldown<ReadResult>("scan", this.#options.folder, (done) =>
+      readRows(cursor.iterator, [], byteLimit, done),
     );
     this.#reading = reading.catch(() => undefined);
     const { rows, isComplete } = await reading.catch(this.#options.onUnreadable);
@@ -99,8 +99,8 @@ export class LeveldownScan implements StoreScan {
     return { rows, next: cursor.to };
   }
 
-  #checkNotCut(): void {
-    if (this.#isCut) throw new ScanCutError();
+  #throwIfAborted(): void {
+    if (this.#isAborted) throw new ScanAbortedError();
   }
 
   /** Ends the current iterator once its read has finished. The next read opens another one. Never rejects. */
@@ -120,46 +120,46 @@ export class LeveldownScan implements StoreScan {
   }
 
   /** Gives up the view: further reads fail with a ScanCutError. */
-  cut(): void {
-    this.#isCut = true;
+  abort(): void {
+    this.#isAborted = true;
     this.history.clear();
   }
 
-  get isCut(): boolean {
-    return this.#isCut;
+  get isAborted(): boolean {
+    return this.#isAborted;
   }
 
   async close(): Promise<void> {
-    this.cut();
+    this.abort();
     await this.release();
     this.#options.onClosed(this);
-    this.#ended.resolve();
+    this.#closed.resolve();
   }
 }
 
-function least(key: ByteString, other: ByteString | undefined): ByteString {
+function minKey(key: ByteString, other: ByteString | undefined): ByteString {
   return other !== undefined && other < key ? other : key;
 }
 
-interface Gathered {
+interface ReadResult {
   readonly rows: readonly StoreRow[];
   /** Whether the iterator has reached the end of its range. */
   readonly isComplete: boolean;
 }
 
-function gather(
+function readRows(
   iterator: LevelDownIterator,
   rows: StoreRow[],
   bytesLeft: number,
-  done: (error: Error | null, gathered?: Gathered) => void,
+  done: (error: Error | null, result?: ReadResult) => void,
 ): void {
   iterator.next((error, key, value) => {
     if (error) return done(error);
     if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) return done(null, { rows, isComplete: true });
     rows.push([plainBytes(key), plainBytes(value)]);
-    const left = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
-    if (left <= 0) return done(null, { rows, isComplete: false });
-    gather(iterator, rows, left, done);
+    const remainingBytes = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
+    if (remainingBytes <= 0) return done(null, { rows, isComplete: false });
+    readRows(iterator, rows, remainingBytes, done);
   });
 }
 
@@ -169,12 +169,12 @@ function gather(
  */
 function takeReadAhead(iterator: LevelDownIterator, rows: StoreRow[], bytesLeft: number): number {
   const { cache } = iterator as { readonly cache?: unknown };
-  let left = bytesLeft;
-  if (!Array.isArray(cache)) return left;
-  while (left > 0 && cache.length > 0) {
+  let remainingBytes = bytesLeft;
+  if (!Array.isArray(cache)) return remainingBytes;
+  while (remainingBytes > 0 && cache.length > 0) {
     const [key, value] = [cache.pop() as Buffer, cache.pop() as Buffer];
     rows.push([plainBytes(key), plainBytes(value)]);
-    left -= key.length + value.length;
+    remainingBytes -= key.length + value.length;
   }
-  return left;
+  return remainingBytes;
 }

@@ -12,12 +12,12 @@ import { HeldFiles } from "./held-files.ts";
 import { keepHistory } from "./keep-history.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
-import { openDatabase, settle } from "./leveldown-database.ts";
+import { openDatabase, callLeveldown } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
 import { openFilesMax } from "../open-files-max.ts";
-import { noRoom, RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
+import { noSpaceError, RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
 /**
@@ -30,29 +30,29 @@ export const MAX_CONCURRENT_READS = 2;
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
 /** What LevelDB takes over of a batch in one turn of the event loop: 2000 rows, or fewer large ones. */
 const SLICE_BYTES = 4 * 1024 * 1024;
-const LEAST_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
+const MIN_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
 /** Beyond every key: ours begin with a bucket's name in ASCII. */
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
 /** A scan that would have to keep more former rows is cut. Compactions wait for scans long before that (`replica/store/compactor`). */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
-const HOLDING = { leastFreeBytes: 1024 * 1024 * 1024, lookEveryMs: 1000 };
+const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 
 /** What a running member adds; commands do without. */
-export interface StoreCare {
+export interface MemberStoreOptions {
   /** Released when the disk is full. */
-  readonly spare: ReservedSpace;
+  readonly reservedSpace: ReservedSpace;
   /** The store cannot be read: nothing that it says can be trusted any more. */
   readonly onUnreadable: (error: unknown) => void;
 }
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
-export async function openLeveldownStore(folder: string, care?: StoreCare): Promise<Store> {
+export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<Store> {
   await checkFiles(folder);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withAdvice(error, folder);
   });
-  return new LeveldownStore(folder, database, care);
+  return new LeveldownStore(folder, database, memberOptions);
 }
 
 /**
@@ -72,7 +72,7 @@ export async function openLeveldownStore(folder: string, care?: StoreCare): Prom
  */
 class LeveldownStore implements Store {
   readonly #folder: string;
-  readonly #care: StoreCare | undefined;
+  readonly #memberOptions: MemberStoreOptions | undefined;
   readonly #reads = new Semaphore(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
@@ -82,26 +82,29 @@ class LeveldownStore implements Store {
   #smallBatch: LeveldownBatch;
   #reopening: Promise<void> | undefined;
   /** The write that is under way. It never rejects. */
-  #writing: Promise<void> | undefined;
+  #pendingWrite: Promise<void> | undefined;
   /** Resolves when no snapshot is left that is older than the last write. */
-  #released: Promise<void> = Promise.resolve();
+  #snapshotsReleased: Promise<void> = Promise.resolve();
   #lastWrite: Promise<void> = Promise.resolve();
   #hasUnsynced = false;
   #isClosed = false;
   /** Why the database was last opened again. */
   #lastFailure: unknown;
 
-  constructor(folder: string, database: LevelDown, care: StoreCare | undefined) {
+  constructor(folder: string, database: LevelDown, memberOptions: MemberStoreOptions | undefined) {
     this.#folder = folder;
     this.#database = database;
     this.#smallBatch = new LeveldownBatch(database);
-    this.#care = care;
+    this.#memberOptions = memberOptions;
     this.#holdFiles();
   }
 
   #holdFiles(): void {
-    if (!this.#care) return;
-    this.#heldFiles = new HeldFiles(this.#folder, { ...HOLDING, maxFiles: openFilesMax() * HELD_FILES_SHARE });
+    if (!this.#memberOptions) return;
+    this.#heldFiles = new HeldFiles(this.#folder, {
+      ...HELD_FILES_OPTIONS,
+      maxFiles: openFilesMax() * HELD_FILES_SHARE,
+    });
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -112,14 +115,14 @@ class LeveldownStore implements Store {
   }
 
   async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Buffer | undefined)[]> {
-    const lookup = settle<(Buffer | undefined)[]>("read", this.#folder, (done) =>
+    const lookup = callLeveldown<(Buffer | undefined)[]>("read", this.#folder, (done) =>
       this.#database.getMany(keys as Buffer[], done as never),
     );
     this.#lookups.add(lookup);
     try {
       return await lookup;
     } catch (error) {
-      return this.#unreadable(error);
+      return this.#reportUnreadable(error);
     } finally {
       this.#lookups.delete(lookup);
     }
@@ -129,45 +132,45 @@ class LeveldownStore implements Store {
   async #read<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.#reopening;
-      const done = await this.#reads.run(async () => (this.#reopening ? undefined : { value: await read() }));
-      if (done) return done.value;
+      const result = await this.#reads.run(async () => (this.#reopening ? undefined : { value: await read() }));
+      if (result) return result.value;
     }
   }
 
   /** Reads that outlive the store fail, and mean nothing. */
-  #unreadable(error: unknown): never {
-    if (!this.#isClosed) this.#care?.onUnreadable(error);
+  #reportUnreadable(error: unknown): never {
+    if (!this.#isClosed) this.#memberOptions?.onUnreadable(error);
     throw error;
   }
 
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void> {
-    return this.#inOrder(async () => {
+    return this.#enqueueWrite(async () => {
       const written = Promise.withResolvers<void>();
-      this.#writing = written.promise;
+      this.#pendingWrite = written.promise;
       try {
-        if (this.#scans.size > 0) await this.#keepForScans(operations);
+        if (this.#scans.size > 0) await this.#saveScanHistories(operations);
         await this.#writeNow(operations, options.sync);
       } finally {
-        this.#released = this.#releaseSnapshots();
-        this.#writing = undefined;
+        this.#snapshotsReleased = this.#releaseSnapshots();
+        this.#pendingWrite = undefined;
         written.resolve();
       }
     });
   }
 
-  async #keepForScans(operations: readonly StoreOperation[]): Promise<void> {
-    const scans = [...this.#scans].filter((scan) => !scan.isCut);
+  async #saveScanHistories(operations: readonly StoreOperation[]): Promise<void> {
+    const scans = [...this.#scans].filter((scan) => !scan.isAborted);
     const histories = scans.map(({ history }) => history);
     await keepHistory(this.#database, this.#folder, histories, operations).catch((error: unknown) =>
-      this.#unreadable(error),
+      this.#reportUnreadable(error),
     );
-    for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.cut();
+    for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.abort();
   }
 
   /** LevelDB must not be called once it closes: that ends the process. */
-  #inOrder(write: () => Promise<void>): Promise<void> {
+  #enqueueWrite(write: () => Promise<void>): Promise<void> {
     if (this.#isClosed) return Promise.reject(this.#closedError("write"));
-    const writing = this.#lastWrite.then(() => this.#released).then(write);
+    const writing = this.#lastWrite.then(() => this.#snapshotsReleased).then(write);
     this.#lastWrite = writing;
     // Whoever waits for this very write sees the failure; the chain alone must not count as unhandled.
     writing.catch(() => {});
@@ -177,34 +180,34 @@ class LeveldownStore implements Store {
   async #writeNow(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
     if (sync && this.#hasUnsynced) await this.#flushWriteBuffer();
     try {
-      await this.#batch(operations, sync);
+      await this.#writeBatch(operations, sync);
     } catch (error) {
       // What came before is in the log. A batch that is there in part goes when that is read, and is written anew.
       if (!sync) throw error;
-      await this.#openAgain(error);
-      await this.#batch(operations, sync);
+      await this.#recoverFromFullDisk(error);
+      await this.#writeBatch(operations, sync);
     }
     if (!sync) this.#hasUnsynced = true;
   }
 
   /** One atomic batch. LevelDB takes over its rows on the event loop: with many, others have their turn in between. */
-  async #batch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
-    const isLarge = operations.reduce((bytes, operation) => bytes + costOf(operation), 0) > SLICE_BYTES;
+  async #writeBatch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
+    const isLarge = operations.reduce((bytes, operation) => bytes + operationCost(operation), 0) > SLICE_BYTES;
     const batch = isLarge ? new LeveldownBatch(this.#database) : this.#smallBatch;
     let bytes = 0;
     for (const operation of operations) {
       batch.add(operation);
-      bytes += costOf(operation);
+      bytes += operationCost(operation);
       if (bytes <= SLICE_BYTES) continue;
       bytes = 0;
       await nextTurn();
     }
-    return settle("write", this.#folder, (done) => batch.write(sync, done));
+    return callLeveldown("write", this.#folder, (done) => batch.write(sync, done));
   }
 
   /** Compacting an empty range flushes the write buffer to a synced table file, and does nothing else. */
   async #flushWriteBuffer(): Promise<void> {
-    await settle("flush", this.#folder, (done) => this.#database.compactRange(LAST_KEY, LAST_KEY, done));
+    await callLeveldown("flush", this.#folder, (done) => this.#database.compactRange(LAST_KEY, LAST_KEY, done));
     this.#hasUnsynced = false;
   }
 
@@ -217,10 +220,10 @@ class LeveldownStore implements Store {
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
         return this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
-      writing: this.#writing,
+      pendingWrite: this.#pendingWrite,
       read: (read) => this.#read(read),
       onClosed: (closed) => this.#scans.delete(closed),
-      onUnreadable: (error) => this.#unreadable(error),
+      onUnreadable: (error) => this.#reportUnreadable(error),
     });
     this.#scans.add(scan);
     return scan;
@@ -233,26 +236,27 @@ class LeveldownStore implements Store {
 
   async compact(range: StoreRange): Promise<void> {
     await this.#reopening;
-    await this.#released;
+    await this.#snapshotsReleased;
     // It writes before it deletes: with nothing in reserve a full disk would be the end.
-    if (this.#care && !(await this.#care.spare.secure())) throw new DiskError("compact", this.#folder, noRoom());
+    if (this.#memberOptions && !(await this.#memberOptions.reservedSpace.ensureReserved()))
+      throw new DiskError("compact", this.#folder, noSpaceError());
     if (this.#isClosed) throw this.#closedError("compact");
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
-    const before = this.#database;
-    await settle("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
+    const databaseBefore = this.#database;
+    await callLeveldown("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
     // If that fails, the files go a little later.
     if (this.#scans.size > 0) this.#freeAfterScans().catch(() => {});
-    await this.#heldFiles?.look();
+    await this.#heldFiles?.refresh();
     // LevelDB tells nobody that this has failed. It shows in the next write: one that deletes what is not there.
     let failure: unknown;
-    await this.#inOrder(async () => {
+    await this.#enqueueWrite(async () => {
       // A write that came meanwhile has met it.
-      if (this.#database !== before) failure = this.#lastFailure;
+      if (this.#database !== databaseBefore) failure = this.#lastFailure;
       try {
-        await this.#batch([{ key: LAST_KEY, value: undefined }], false);
+        await this.#writeBatch([{ key: LAST_KEY, value: undefined }], false);
       } catch (error) {
         failure = error;
-        await this.#openAgain(error);
+        await this.#recoverFromFullDisk(error);
       }
     });
     if (failure !== undefined) throw failure;
@@ -260,20 +264,20 @@ class LeveldownStore implements Store {
 
   /** The files that scans still read stay after a compaction, and LevelDB looks at them again only when it next writes a table. */
   async #freeAfterScans(): Promise<void> {
-    await Promise.all([...this.#scans].map((scan) => scan.ended));
-    await this.#inOrder(() => this.#flushWriteBuffer());
+    await Promise.all([...this.#scans].map((scan) => scan.closed));
+    await this.#enqueueWrite(() => this.#flushWriteBuffer());
   }
 
   #closedError(operation: string): DiskError {
     return new DiskError(operation, this.#folder, new Error("the store is closed"));
   }
 
-  async hasRoomFor(bytes: number): Promise<boolean> {
+  async hasFreeSpace(bytes: number): Promise<boolean> {
     return (await freeBytes(this.#folder)) >= bytes + 2 * RESERVED_BYTES;
   }
 
   /** After a failure for want of room; any other is final, and so is one that stays. */
-  async #openAgain(cause: unknown): Promise<void> {
+  async #recoverFromFullDisk(cause: unknown): Promise<void> {
     if (!(cause instanceof DiskError) || !cause.isFull) throw cause;
     this.#lastFailure = cause;
     const reopening = this.#reopen();
@@ -286,21 +290,21 @@ class LeveldownStore implements Store {
 
   async #reopen(): Promise<void> {
     await this.#releaseSnapshots();
-    await settle("close", this.#folder, (done) => this.#database.close(done));
+    await callLeveldown("close", this.#folder, (done) => this.#database.close(done));
     // The opening deletes half-written files, needs their room, and uses their names again.
     await this.#heldFiles?.stop();
-    await this.#care?.spare.release();
+    await this.#memberOptions?.reservedSpace.release();
     this.#database = await openDatabase(this.#folder, storeOptions());
     this.#smallBatch = new LeveldownBatch(this.#database);
     // What had filled the disk may have been our own half-written files.
-    this.#care?.spare.hold();
+    this.#memberOptions?.reservedSpace.reserve();
     this.#holdFiles();
   }
 
   async sizeOnDisk(): Promise<number> {
     try {
       const names = await fs.readdir(this.#folder);
-      const sizes = await Promise.all(names.map((name) => sizeOf(path.join(this.#folder, name))));
+      const sizes = await Promise.all(names.map((name) => fileSize(path.join(this.#folder, name))));
       return sizes.reduce((sum, size) => sum + size, 0);
     } catch (error) {
       throw new DiskError("measure", this.#folder, error);
@@ -312,16 +316,16 @@ class LeveldownStore implements Store {
     await this.#lastWrite.catch(() => {});
     await this.#releaseSnapshots();
     await this.#heldFiles?.stop();
-    await settle("close", this.#folder, (done) => this.#database.close(done));
+    await callLeveldown("close", this.#folder, (done) => this.#database.close(done));
   }
 }
 
 /** LevelDB deletes files behind our back. */
-async function sizeOf(file: string): Promise<number> {
+async function fileSize(file: string): Promise<number> {
   const stats = await fs.stat(file).catch(() => undefined);
   return stats?.size ?? 0;
 }
 
-function costOf({ key, value }: StoreOperation): number {
-  return Math.max(LEAST_ROW_BYTES, key.length + (value?.length ?? 0));
+function operationCost({ key, value }: StoreOperation): number {
+  return Math.max(MIN_ROW_BYTES, key.length + (value?.length ?? 0));
 }

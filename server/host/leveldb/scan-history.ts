@@ -10,7 +10,7 @@ export const RECORDS = {
 } as const;
 
 /** The memory that a kept row takes besides its bytes. */
-const ROW_BYTES = 150;
+const ROW_OVERHEAD_BYTES = 150;
 
 /** A half-open range of keys; `to` undefined means "to the end". */
 export interface KeySpan {
@@ -33,7 +33,7 @@ export class ScanHistory {
   /** The records from this key on were appended after the scan was opened, so none of them needs an entry. */
   appendedFrom: ByteString | undefined;
   /** A value of undefined means that the row did not exist. */
-  #before = new SortedMap<{ readonly value: Uint8Array | undefined }>();
+  #previousValues = new SortedMap<{ readonly value: Uint8Array | undefined }>();
   #bytes = 0;
 
   constructor({ from, to }: StoreRange) {
@@ -48,7 +48,7 @@ export class ScanHistory {
   /** Whether the row's value must be kept before the row is written. */
   needs(key: ByteString): boolean {
     const { from, to } = this.span;
-    return key >= from && (to === undefined || key < to) && !this.isAppended(key) && !this.#before.get(key);
+    return key >= from && (to === undefined || key < to) && !this.isAppended(key) && !this.#previousValues.get(key);
   }
 
   isAppended(key: ByteString): boolean {
@@ -56,12 +56,12 @@ export class ScanHistory {
   }
 
   keep(key: ByteString, value: Uint8Array | undefined): void {
-    this.#before.set(key, { value });
-    this.#bytes += key.length + (value?.length ?? 0) + ROW_BYTES;
+    this.#previousValues.set(key, { value });
+    this.#bytes += key.length + (value?.length ?? 0) + ROW_OVERHEAD_BYTES;
   }
 
   clear(): void {
-    this.#before = new SortedMap();
+    this.#previousValues = new SortedMap();
     this.#bytes = 0;
   }
 
@@ -69,18 +69,18 @@ export class ScanHistory {
   undo(current: readonly StoreRow[], { from, to }: KeySpan, byteLimit: number): ScanSlice {
     const changed: (readonly [ByteString, Uint8Array | undefined])[] = [];
     let bytes = 0;
-    const rest = this.#before.scan(from, to, Infinity, (key, { value }) => {
+    const stopKey = this.#previousValues.scan(from, to, Infinity, (key, { value }) => {
       changed.push([key, value]);
       bytes += key.length + (value?.length ?? 0);
       return bytes < byteLimit;
     });
     if (changed.length === 0) return { rows: current, next: to };
     const values = new Map([...current.map(([key, value]) => [byteString(key), value] as const), ...changed]);
-    const keys = [...values.keys()].filter((key) => rest === undefined || key < rest).toSorted();
+    const keys = [...values.keys()].filter((key) => stopKey === undefined || key < stopKey).toSorted();
     const rows = keys.flatMap((key): StoreRow[] => {
       const value = values.get(key);
       return value ? [[bytesOf(key), value]] : [];
     });
-    return { rows, next: rest ?? to };
+    return { rows, next: stopKey ?? to };
   }
 }

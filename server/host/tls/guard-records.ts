@@ -11,9 +11,9 @@ const WINDOW_MS = 10_000;
  */
 export function guardRecords(socket: TLSSocket): void {
   let count = 0;
-  let sinceMs = performance.now();
+  let windowStartMs = performance.now();
   const onMessage = (): void => {
-    if (performance.now() - sinceMs > WINDOW_MS) [count, sinceMs] = [0, performance.now()];
+    if (performance.now() - windowStartMs > WINDOW_MS) [count, windowStartMs] = [0, performance.now()];
     if (++count > MAX_MESSAGES) socket.destroy(new Error("tls: too many non-advancing records"));
   };
   socket.on("keylog", onMessage).on("session", onMessage);

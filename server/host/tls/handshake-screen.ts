@@ -16,7 +16,7 @@ const MAX_BYTES = 192 * 1024;
 const MAX_RECORDS = 256;
 
 /** Extensions of a hello with lists of names (status_request, certificate_authorities): OpenSSL keeps fifty times their size. */
-const NAME_LISTS: ReadonlySet<number> = new Set([5, 47]);
+const NAME_LIST_EXTENSIONS: ReadonlySet<number> = new Set([5, 47]);
 const MAX_NAME_LIST_BYTES = 4096;
 /** A hello with keys that withstand quantum computers has 2 to 4 KiB. OpenSSL takes 128 KiB, and 40 ms for them. */
 const MAX_HELLO_BYTES = 16 * 1024;
@@ -26,7 +26,7 @@ const UNEXPECTED = "local error: tls: unexpected message";
 
 export interface ScreenHooks {
   /** For what the other side encrypts in its handshake; undefined before TLS 1.3 is agreed on. */
-  readonly opener: () => RecordDecrypter | undefined;
+  readonly createDecrypter: () => RecordDecrypter | undefined;
   /** Is given the other side's certificates in DER, its own first. Throws to refuse them. */
   readonly onCertificates: (chain: readonly Buffer[]) => void;
 }
@@ -39,97 +39,101 @@ export interface ScreenHooks {
 export class HandshakeScreen {
   readonly #hooks: ScreenHooks;
   /** The beginnings of a record and of a message. */
-  #input: Buffer = Buffer.alloc(0);
-  #message: Buffer = Buffer.alloc(0);
-  #open: RecordDecrypter | undefined;
-  #bytes = 0;
-  #records = 0;
-  #isThrough = false;
+  #partialRecord: Buffer = Buffer.alloc(0);
+  #partialMessage: Buffer = Buffer.alloc(0);
+  #decrypt: RecordDecrypter | undefined;
+  #byteCount = 0;
+  #recordCount = 0;
+  #isScreeningDone = false;
 
   constructor(hooks: ScreenHooks) {
     this.#hooks = hooks;
   }
 
   /** Passes the input on record by record, since one brings the keys for the next. Throws if it is refused or is no handshake. */
-  take(input: Buffer, pass: (bytes: Buffer) => void): void {
-    this.#bytes += input.length;
-    if (this.#bytes > MAX_BYTES) throw new Error(TOO_LONG);
-    let rest: Buffer = Buffer.concat([this.#input, input]);
+  feed(input: Buffer, forward: (bytes: Buffer) => void): void {
+    this.#byteCount += input.length;
+    if (this.#byteCount > MAX_BYTES) throw new Error(TOO_LONG);
+    let rest: Buffer = Buffer.concat([this.#partialRecord, input]);
     while (rest.length > 0) {
-      const length = this.#isThrough ? rest.length : this.#screenRecord(rest);
+      const length = this.#isScreeningDone ? rest.length : this.#screenRecord(rest);
       if (length === 0) break;
-      pass(rest.subarray(0, length));
+      forward(rest.subarray(0, length));
       rest = rest.subarray(length);
     }
-    this.#input = Buffer.from(rest);
+    this.#partialRecord = Buffer.from(rest);
   }
 
   /** How many bytes may pass; 0: the first record is not whole yet. */
   #screenRecord(input: Buffer): number {
     const type = input.readUInt8(0);
     if (type < CHANGE_CIPHER_SPEC || type > APPLICATION_DATA)
-      throw new Error(this.#records === 0 ? "tls: first record does not look like a TLS handshake" : UNEXPECTED);
+      throw new Error(this.#recordCount === 0 ? "tls: first record does not look like a TLS handshake" : UNEXPECTED);
     const length = input.length < RECORD_HEADER_BYTES ? Infinity : RECORD_HEADER_BYTES + input.readUInt16BE(3);
     if (input.length < length) return 0;
-    if (++this.#records > MAX_RECORDS) throw new Error(TOO_LONG);
+    if (++this.#recordCount > MAX_RECORDS) throw new Error(TOO_LONG);
     if (type === HANDSHAKE || type === APPLICATION_DATA) this.#readRecord(type, input.subarray(0, length));
-    return this.#isThrough ? input.length : length;
+    return this.#isScreeningDone ? input.length : length;
   }
 
   #readRecord(outerType: number, record: Buffer): void {
-    const open = this.#open ?? this.#hooks.opener();
+    const decrypt = this.#decrypt ?? this.#hooks.createDecrypter();
     // A message does not span a change of keys, and nothing is plain after one.
-    if ((open !== this.#open && this.#message.length > 0) || outerType !== (open ? APPLICATION_DATA : HANDSHAKE))
+    if (
+      (decrypt !== this.#decrypt && this.#partialMessage.length > 0) ||
+      outerType !== (decrypt ? APPLICATION_DATA : HANDSHAKE)
+    )
       throw new Error(UNEXPECTED);
-    this.#open = open;
-    const { type, content } = open?.(record) ?? { type: HANDSHAKE, content: record.subarray(RECORD_HEADER_BYTES) };
+    this.#decrypt = decrypt;
+    const { type, content } = decrypt?.(record) ?? { type: HANDSHAKE, content: record.subarray(RECORD_HEADER_BYTES) };
     if (type === HANDSHAKE) this.#readMessages(content);
   }
 
   #readMessages(content: Buffer): void {
-    let rest: Buffer = Buffer.concat([this.#message, content]);
+    let rest: Buffer = Buffer.concat([this.#partialMessage, content]);
     while (rest.length >= MESSAGE_HEADER_BYTES && rest.length >= MESSAGE_HEADER_BYTES + rest.readUIntBE(1, 3)) {
-      const [body, next] = vector(rest.subarray(1), 3);
+      const [body, next] = readVector(rest.subarray(1), 3);
       if (rest[0] === COMPRESSED_CERTIFICATE) throw new Error(UNEXPECTED);
       if (rest[0] === CLIENT_HELLO) checkHello(body);
-      if (rest[0] === CERTIFICATE) this.#hooks.onCertificates(certificatesIn(body, this.#open !== undefined));
+      if (rest[0] === CERTIFICATE) this.#hooks.onCertificates(parseCertificateList(body, this.#decrypt !== undefined));
       // OpenSSL takes no certificates after any of these.
       if (rest[0] === CERTIFICATE || rest[0] === CLIENT_KEY_EXCHANGE || rest[0] === FINISHED) {
-        this.#isThrough = true;
-        this.#message = Buffer.alloc(0);
+        this.#isScreeningDone = true;
+        this.#partialMessage = Buffer.alloc(0);
         return;
       }
       rest = next;
     }
-    this.#message = rest;
+    this.#partialMessage = rest;
   }
 }
 
 /** Version and random, session id, cipher suites and compression methods stand before the extensions (RFC 8446 §4.1.2). */
 function checkHello(body: Buffer): void {
   if (body.length > MAX_HELLO_BYTES) throw new Error(TOO_LONG);
-  const tail = [1, 2, 1].reduce((rest, lengthBytes) => vector(rest, lengthBytes)[1], body.subarray(2 + 32));
+  const tail = [1, 2, 1].reduce((rest, lengthBytes) => readVector(rest, lengthBytes)[1], body.subarray(2 + 32));
   for (let extensions = tail.subarray(2); extensions.length > 0;) {
-    const [content, rest] = vector(extensions.subarray(2), 2);
-    if (NAME_LISTS.has(extensions.readUInt16BE(0)) && content.length > MAX_NAME_LIST_BYTES) throw new Error(TOO_LONG);
+    const [content, rest] = readVector(extensions.subarray(2), 2);
+    if (NAME_LIST_EXTENSIONS.has(extensions.readUInt16BE(0)) && content.length > MAX_NAME_LIST_BYTES)
+      throw new Error(TOO_LONG);
     extensions = rest;
   }
 }
 
 /** RFC 5246 §7.4.2. TLS 1.3 adds a context to the list and extensions to each entry (RFC 8446 §4.4.2). */
-function certificatesIn(body: Buffer, isTls13: boolean): readonly Buffer[] {
+function parseCertificateList(body: Buffer, isTls13: boolean): readonly Buffer[] {
   const chain: Buffer[] = [];
-  let [list] = vector(isTls13 ? vector(body, 1)[1] : body, 3);
+  let [list] = readVector(isTls13 ? readVector(body, 1)[1] : body, 3);
   while (list.length > 0) {
-    const [certificate, rest] = vector(list, 3);
+    const [certificate, rest] = readVector(list, 3);
     chain.push(certificate);
-    list = isTls13 ? vector(rest, 2)[1] : rest;
+    list = isTls13 ? readVector(rest, 2)[1] : rest;
   }
   return chain;
 }
 
 /** Splits off what stands behind a length of so many bytes. */
-function vector(bytes: Buffer, lengthBytes: number): readonly [content: Buffer, rest: Buffer] {
+function readVector(bytes: Buffer, lengthBytes: number): readonly [content: Buffer, rest: Buffer] {
   const end = bytes.length < lengthBytes ? Infinity : lengthBytes + bytes.readUIntBE(0, lengthBytes);
   if (end > bytes.length) throw new Error("local error: tls: error decoding message");
   return [bytes.subarray(lengthBytes, end), bytes.subarray(end)];

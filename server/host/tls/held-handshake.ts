@@ -18,13 +18,13 @@ interface TlsHandle {
   receive(bytes: Buffer): void;
 }
 
-export interface HandshakeHold {
+export interface InterceptorOptions {
   /** Input that has been read already, and has had its turn. */
-  readonly first?: Buffer | undefined;
+  readonly initialInput?: Buffer | undefined;
   /** Resolves when so many more bytes of input may be worked on. */
-  readonly turn?: ((bytes: number) => Promise<void>) | undefined;
+  readonly waitForBudget?: ((bytes: number) => Promise<void>) | undefined;
   /** Gives OpenSSL what it may see of the input. Throws to end the connection. */
-  readonly screen: (input: Buffer, pass: (bytes: Buffer) => void) => void;
+  readonly screen: (input: Buffer, forward: (bytes: Buffer) => void) => void;
 }
 
 /**
@@ -34,17 +34,17 @@ export interface HandshakeHold {
  * Node has no hook for this. A JavaScript stream beneath TLS would work, but would slow down every later byte. This
  * class therefore stops Node's reading and polls the file descriptor.
  */
-export class HeldHandshake {
+export class HandshakeInterceptor {
   readonly #socket: TLSSocket;
-  readonly #hold: HandshakeHold;
+  readonly #options: InterceptorOptions;
   #timer: RunningTimer | undefined;
   #pauseMs = 1;
-  #pausedMs = 0;
-  #isHeld = true;
+  #totalPauseMs = 0;
+  #isIntercepting = true;
 
-  constructor(socket: TLSSocket, hold: HandshakeHold) {
+  constructor(socket: TLSSocket, options: InterceptorOptions) {
     this.#socket = socket;
-    this.#hold = hold;
+    this.#options = options;
   }
 
   start(): void {
@@ -58,7 +58,7 @@ export class HeldHandshake {
     // A handshake that has failed says so in the name of the SSL library.
     // oxlint-disable-next-line unicorn/prefer-add-event-listener -- a handle has no listeners
     handle.onerror = (error) => {
-      if (!this.#isHeld || error.library === undefined || error.message.includes("SSL routines"))
+      if (!this.#isIntercepting || error.library === undefined || error.message.includes("SSL routines"))
         onerror.call(handle, error);
     };
     this.#socket.prependOnceListener("secure", () => this.#release());
@@ -67,33 +67,33 @@ export class HeldHandshake {
   }
 
   async #run(): Promise<void> {
-    const { first, turn, screen } = this.#hold;
-    const pass = (bytes: Buffer): void => this.#handle()?.receive(bytes);
+    const { initialInput, waitForBudget, screen } = this.#options;
+    const forward = (bytes: Buffer): void => this.#handle()?.receive(bytes);
     // The socket's owner adds its listeners first.
     await Promise.resolve();
-    if (first) screen(first, pass);
+    if (initialInput) screen(initialInput, forward);
     for (let handle = this.#handle(); handle; handle = this.#handle()) {
-      if (!this.#isHeld) return;
-      const input = readNow(handle.fd);
+      if (!this.#isIntercepting) return;
+      const input = readAvailable(handle.fd);
       if (input === undefined) await this.#pause();
       // Node finds the end of the input, too.
       else if (input.length === 0) this.#release();
       else {
-        await (turn ? turn(input.length) : new Promise(setImmediate));
-        screen(input, pass);
+        await (waitForBudget ? waitForBudget(input.length) : new Promise(setImmediate));
+        screen(input, forward);
       }
     }
   }
 
   #pause(): Promise<void> {
-    if (this.#pausedMs > HANDSHAKE_TIMEOUT_MS) throw new Error("tls: handshake timed out");
+    if (this.#totalPauseMs > HANDSHAKE_TIMEOUT_MS) throw new Error("tls: handshake timed out");
     this.#pauseMs *= BACKOFF;
-    this.#pausedMs += this.#pauseMs;
+    this.#totalPauseMs += this.#pauseMs;
     return new Promise((resolve) => (this.#timer = after(this.#pauseMs, resolve)));
   }
 
   #release(): void {
-    this.#isHeld = false;
+    this.#isIntercepting = false;
     // Clears those errors.
     this.#socket.getX509Certificate();
     this.#handle()?.readStart();
@@ -106,7 +106,7 @@ export class HeldHandshake {
 }
 
 /** Undefined: nothing has come yet. Empty: nothing will. */
-function readNow(fd: number): Buffer | undefined {
+function readAvailable(fd: number): Buffer | undefined {
   try {
     return Buffer.from(scratch.subarray(0, readSync(fd, scratch)));
   } catch (error) {

@@ -1,6 +1,6 @@
 import type { Readable } from "node:stream";
 
-const RECORDS_A_TURN = 256;
+const MAX_RECORDS_PER_ITERATION = 256;
 
 /**
  * Limits how many TLS records a socket delivers in one event-loop iteration. Node reads up to 2 MiB from a socket at a
@@ -19,10 +19,10 @@ export function paceRecords(socket: Readable): void {
   Object.assign(socket, {
     push(chunk: Uint8Array | null): boolean {
       records++;
-      return push(chunk) && records < RECORDS_A_TURN;
+      return push(chunk) && records < MAX_RECORDS_PER_ITERATION;
     },
     _read(size: number): void {
-      if (records < RECORDS_A_TURN) read(size);
+      if (records < MAX_RECORDS_PER_ITERATION) read(size);
       else setImmediate(readAgain, size);
     },
   });

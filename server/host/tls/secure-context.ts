@@ -6,16 +6,16 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
  * chain. If the CAs cross-sign each other, they are left out: OpenSSL would follow the cycle a hundred times, and no
  * member accepts such a chain.
  */
-export function secureContextOf(material: SecureContextOptions & { readonly ca?: string[] }): SecureContext {
-  const authorities = material.ca?.map((pem) => new X509Certificate(pem)) ?? [];
-  return createSecureContext({ ...material, honorCipherOrder: true, ...(isCircular(authorities) && { ca: [] }) });
+export function buildSecureContext(material: SecureContextOptions & { readonly ca?: string[] }): SecureContext {
+  const caCertificates = material.ca?.map((pem) => new X509Certificate(pem)) ?? [];
+  return createSecureContext({ ...material, honorCipherOrder: true, ...(isCircular(caCertificates) && { ca: [] }) });
 }
 
-function isCircular(authorities: readonly X509Certificate[]): boolean {
-  let left = authorities.filter((one) => !one.checkIssued(one));
+function isCircular(caCertificates: readonly X509Certificate[]): boolean {
+  let remaining = caCertificates.filter((certificate) => !certificate.checkIssued(certificate));
   for (;;) {
-    const all = left;
-    left = all.filter((one) => all.some((other) => one.checkIssued(other)));
-    if (left.length === all.length) return left.length > 0;
+    const previous = remaining;
+    remaining = previous.filter((certificate) => previous.some((issuer) => certificate.checkIssued(issuer)));
+    if (remaining.length === previous.length) return remaining.length > 0;
   }
 }

@@ -4,12 +4,12 @@ import { bufferedInput } from "../../ports/buffered-input.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { CLIENT, SERVER } from "../x509/certificate-chain.ts";
 import { CertificateVerifier } from "../x509/verifier.ts";
-import { hostRefusal } from "../x509/certificate-names.ts";
-import { callerCheck, nameRefusal, type CertificateRules } from "../x509/certificate-rules.ts";
+import { verifyHostname } from "../x509/certificate-names.ts";
+import { createClientCheck, checkAllowedNames, type CertificateRules } from "../x509/certificate-rules.ts";
 import { guardRecords } from "./guard-records.ts";
 import { paceRecords } from "./pace-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
-import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
+import { ReloadingTlsMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
 
 /**
  * The TLS settings of one port: its certificate files, and the rules for the remote side's certificates. `ServerTls`
@@ -30,32 +30,32 @@ export interface TlsFiles extends TlsProtocol, CertificateRules {
 
 /** The listening side of TLS. Certificates are read again for new connections when their files have changed. */
 export class ServerTls {
-  readonly #material: FreshMaterial;
-  readonly #asksForCertificates: boolean;
-  readonly #judge: CertificateVerifier;
-  readonly #callerRefusal: ReturnType<typeof callerCheck>;
+  readonly #material: ReloadingTlsMaterial;
+  readonly #requiresClientCertificate: boolean;
+  readonly #verifier: CertificateVerifier;
+  readonly #checkClient: ReturnType<typeof createClientCheck>;
 
   /** Throws a TlsFileError. */
   constructor(files: TlsFiles, logger: Logger) {
     const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
-    this.#material = new FreshMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
-    this.#judge = new CertificateVerifier(this.#material, CLIENT);
-    this.#callerRefusal = callerCheck(files);
-    this.#asksForCertificates = clientCertAuth || trustedCaFile !== undefined;
+    this.#material = new ReloadingTlsMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
+    this.#verifier = new CertificateVerifier(this.#material, CLIENT);
+    this.#checkClient = createClientCheck(files);
+    this.#requiresClientCertificate = clientCertAuth || trustedCaFile !== undefined;
   }
 
   /**
    * Begins the handshake of a connection; each later step of it waits for `turn`. The result emits "secure" when that is done, and
    * has to pass `refusalOf` then.
    */
-  accept(plain: Socket, protocols: readonly string[], turn: (bytes: number) => Promise<void>): TLSSocket {
+  accept(tcpSocket: Socket, protocols: readonly string[], waitForBudget: (bytes: number) => Promise<void>): TLSSocket {
     // Node would give it to OpenSSL unseen.
-    const first = bufferedInput(plain);
-    const socket = new TLSSocket(plain, {
+    const initialInput = bufferedInput(tcpSocket);
+    const socket = new TLSSocket(tcpSocket, {
       isServer: true,
       secureContext: this.#material.freshContext(),
       ALPNProtocols: [...protocols],
-      requestCert: this.#asksForCertificates,
+      requestCert: this.#requiresClientCertificate,
       // OpenSSL has other rules than the judge.
       rejectUnauthorized: false,
     });
@@ -63,16 +63,16 @@ export class ServerTls {
     (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
     guardRecords(socket);
     paceRecords(socket);
-    screenCertificates(socket, { first, turn, otherSide: "client", judge: this.#judge });
+    screenCertificates(socket, { initialInput, waitForBudget, remoteSide: "client", verifier: this.#verifier });
     return socket;
   }
 
   /** Why whoever has connected is refused; undefined: welcome. To be asked once, before anything is done for them. */
-  async refusalOf(socket: TLSSocket): Promise<string | undefined> {
-    if (!this.#asksForCertificates) return undefined;
-    const shown = provenCertificates(socket);
-    if (shown.length === 0) return "tls: client didn't provide a certificate";
-    return this.#callerRefusal(shown, socket.remoteAddress);
+  async verifyPeer(socket: TLSSocket): Promise<string | undefined> {
+    if (!this.#requiresClientCertificate) return undefined;
+    const presented = provenCertificates(socket);
+    if (presented.length === 0) return "tls: client didn't provide a certificate";
+    return this.#checkClient(presented, socket.remoteAddress);
   }
 }
 
@@ -91,10 +91,10 @@ export function clientTls(
       clientCertFile ?? clientKeyFile ?? "",
       "a client certificate and its key must be given together",
     );
-  const own =
+  const keyPair =
     clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
-  const material = new FreshMaterial({ ...own, caFile: trustedCaFile, protocol: files }, logger);
-  const judge = isVerified ? new CertificateVerifier(material, SERVER) : undefined;
+  const material = new ReloadingTlsMaterial({ ...keyPair, caFile: trustedCaFile, protocol: files }, logger);
+  const verifier = isVerified ? new CertificateVerifier(material, SERVER) : undefined;
   return (options) => {
     const secureContext = material.freshContext();
     // With an impossible path the socket fails at once. Naming a server on it would throw, and leave its error to nobody.
@@ -104,14 +104,14 @@ export function clientTls(
     // Not before: Node takes a new handle for each address that it tries.
     socket.prependOnceListener("connect", () => {
       guardRecords(socket);
-      screenCertificates(socket, { otherSide: "server", judge });
+      screenCertificates(socket, { remoteSide: "server", verifier });
     });
     if (!isVerified) return socket;
     // Node has no other place for a verdict of one's own. What was written before waits until these listeners are through.
     socket.prependOnceListener("secureConnect", () => {
       try {
-        const refusal = serverRefusal(socket, calledHost(options), files);
-        if (refusal !== undefined) socket.destroy(new Error(refusal));
+        const reason = verifyServer(socket, expectedHost(options), files);
+        if (reason !== undefined) socket.destroy(new Error(reason));
       } catch (error) {
         socket.destroy(error as Error);
       }
@@ -121,14 +121,16 @@ export function clientTls(
 }
 
 /** As node:tls decides whom a certificate has to name. */
-function calledHost({ servername, host }: ConnectionOptions): string {
+function expectedHost({ servername, host }: ConnectionOptions): string {
   return servername || host || "localhost";
 }
 
 /** The names that whoever calls demands of a caller, it demands of whom it calls too: every member is both. */
-function serverRefusal(socket: TLSSocket, host: string, rules: CertificateRules): string | undefined {
-  const [own] = provenCertificates(socket);
-  if (!own) return "tls: server didn't provide a certificate";
-  const wrongHost = hostRefusal(own.names, host);
-  return wrongHost === undefined ? nameRefusal(own, rules) : `tls: failed to verify certificate: ${wrongHost}`;
+function verifyServer(socket: TLSSocket, host: string, rules: CertificateRules): string | undefined {
+  const [leaf] = provenCertificates(socket);
+  if (!leaf) return "tls: server didn't provide a certificate";
+  const hostMismatch = verifyHostname(leaf.names, host);
+  return hostMismatch === undefined
+    ? checkAllowedNames(leaf, rules)
+    : `tls: failed to verify certificate: ${hostMismatch}`;
 }

@@ -4,7 +4,7 @@ import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, getCiphers, type SecureContext, type SecureContextOptions } from "node:tls";
 import type { Logger } from "../../ports/logger.ts";
 import { pemCertificates } from "../x509/pem-certificates.ts";
-import { secureContextOf } from "./secure-context.ts";
+import { buildSecureContext } from "./secure-context.ts";
 
 /** The lowest version of TLS that is spoken, as by etcd. */
 const MIN_VERSION = "TLSv1.2";
@@ -36,7 +36,7 @@ const GO_SECURITY_LEVEL = "@SECLEVEL=1";
  * The other side is judged once, by what it shows in the first handshake. In a second one it could show any certificate, and a session
  * that is taken up again has lost those between its own and the authority's.
  */
-const ONE_HANDSHAKE = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
+const SINGLE_HANDSHAKE_OPTIONS = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
 
 /** What of TLS itself may be spoken. */
 export interface TlsProtocol {
@@ -77,17 +77,17 @@ export interface TlsMaterial extends SecureContextOptions {
  * Loads and validates a port's TLS files, and reloads them when they change. If the new files are unusable, it keeps
  * the last good contents.
  */
-export class FreshMaterial {
+export class ReloadingTlsMaterial {
   readonly #files: MaterialFiles;
   readonly #logger: Logger;
-  #stamp: string;
+  #fingerprint: string;
   #current: TlsMaterial;
   #context: SecureContext | undefined;
 
   constructor(files: MaterialFiles, logger: Logger) {
     this.#files = files;
     this.#logger = logger;
-    this.#stamp = stampOf(files);
+    this.#fingerprint = fingerprintFiles(files);
     this.#current = readMaterial(files);
   }
 
@@ -99,13 +99,13 @@ export class FreshMaterial {
   /** For a connection that begins now: the files are read again if they have changed. */
   freshContext(): SecureContext {
     this.#refresh();
-    return (this.#context ??= secureContextOf(this.#current));
+    return (this.#context ??= buildSecureContext(this.#current));
   }
 
   #refresh(): void {
-    const stamp = stampOf(this.#files);
-    if (stamp === this.#stamp) return;
-    this.#stamp = stamp;
+    const fingerprint = fingerprintFiles(this.#files);
+    if (fingerprint === this.#fingerprint) return;
+    this.#fingerprint = fingerprint;
     try {
       this.#current = readMaterial(this.#files);
       this.#context = undefined;
@@ -116,7 +116,7 @@ export class FreshMaterial {
 }
 
 /** Changes whenever one of the files does, also when a link to it turns elsewhere. */
-function stampOf({ certFile, keyFile, caFile }: MaterialFiles): string {
+function fingerprintFiles({ certFile, keyFile, caFile }: MaterialFiles): string {
   return [certFile, keyFile, caFile]
     .map((path) => {
       try {
@@ -131,8 +131,8 @@ function stampOf({ certFile, keyFile, caFile }: MaterialFiles): string {
 }
 
 function readMaterial({ certFile, keyFile, caFile, protocol }: MaterialFiles): TlsMaterial {
-  const pair = certFile === undefined && keyFile === undefined ? {} : readPair(certFile, keyFile);
-  return { ...protocolOptions(protocol), ...pair, ...(caFile !== undefined && { ca: readAuthorities(caFile) }) };
+  const pair = certFile === undefined && keyFile === undefined ? {} : readKeyPair(certFile, keyFile);
+  return { ...protocolOptions(protocol), ...pair, ...(caFile !== undefined && { ca: readCAFile(caFile) }) };
 }
 
 /** Ciphers that OpenSSL was built without are left out: what is offered must be a part of what was asked for. */
@@ -141,17 +141,17 @@ function protocolOptions({
   maxVersion,
   ciphers = [],
 }: TlsProtocol): Omit<SecureContextOptions, "ca"> {
-  const known = new Set(getCiphers());
-  const offered = (ciphers.length > 0 ? ciphers : TLS_1_2_CIPHERS).filter((name) => known.has(name.toLowerCase()));
+  const supported = new Set(getCiphers());
+  const offered = (ciphers.length > 0 ? ciphers : TLS_1_2_CIPHERS).filter((name) => supported.has(name.toLowerCase()));
   return {
     minVersion,
-    secureOptions: ONE_HANDSHAKE,
+    secureOptions: SINGLE_HANDSHAKE_OPTIONS,
     ...(maxVersion !== undefined && { maxVersion }),
     ciphers: [...new Set([...TLS_1_3_CIPHERS, ...offered, GO_SECURITY_LEVEL])].join(":"),
   };
 }
 
-function readPair(certFile: string | undefined, keyFile: string | undefined): Omit<SecureContextOptions, "ca"> {
+function readKeyPair(certFile: string | undefined, keyFile: string | undefined): Omit<SecureContextOptions, "ca"> {
   if (certFile === undefined || keyFile === undefined)
     throw new TlsFileError(certFile ?? keyFile ?? "", "a certificate and its key must be given together");
   const cert = readFile(certFile, "certificate");
@@ -168,18 +168,18 @@ function readPair(certFile: string | undefined, keyFile: string | undefined): Om
 }
 
 /** Each certificate of the file by itself, since OpenSSL would pass over what it cannot read. */
-function readAuthorities(path: string): string[] {
+function readCAFile(path: string): string[] {
   const blocks = pemCertificates(readFile(path, "CA").toString("latin1"));
   if (blocks.length === 0) throw new TlsFileError(path, "the CA file contains no PEM certificate");
   for (const block of blocks) parseCertificate(Buffer.from(block), path);
   return blocks;
 }
 
-function readFile(path: string, what: string): Buffer {
+function readFile(path: string, fileKind: string): Buffer {
   try {
     return readFileSync(path);
   } catch (error) {
-    throw new TlsFileError(path, `cannot read the ${what} file: ${(error as Error).message}`, error);
+    throw new TlsFileError(path, `cannot read the ${fileKind} file: ${(error as Error).message}`, error);
   }
 }
 

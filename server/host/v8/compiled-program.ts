@@ -16,7 +16,7 @@ interface Module {
 }
 
 /** Beside a file of the program, with this after its name: V8's bytecode for it, behind a checksum. */
-const COMPILED = ".compiled";
+const BYTECODE_SUFFIX = ".compiled";
 const CHECKSUM_BYTES = 4;
 
 /**
@@ -53,9 +53,9 @@ export class CompiledProgram {
   save(): void {
     for (const [path, { script, checksum }] of this.#modules) {
       const bytecode = script.createCachedData();
-      const head = Buffer.alloc(CHECKSUM_BYTES);
-      head.writeUInt32BE(crc32(bytecode, checksum));
-      writeFileSync(path + COMPILED, Buffer.concat([head, bytecode]));
+      const header = Buffer.alloc(CHECKSUM_BYTES);
+      header.writeUInt32BE(crc32(bytecode, checksum));
+      writeFileSync(path + BYTECODE_SUFFIX, Buffer.concat([header, bytecode]));
     }
   }
 
@@ -64,7 +64,7 @@ export class CompiledProgram {
     const checksum = crc32(file, crc32(`${process.version} ${process.platform} ${process.arch}`));
     // On the file's first line, so that stack traces count right.
     const source = `(function (exports, require, module, __filename, __dirname) { ${file.toString()}\n})`;
-    const script = new Script(source, { filename: path, cachedData: bytecodeOf(path, checksum) });
+    const script = new Script(source, { filename: path, cachedData: readBytecode(path, checksum) });
     const module = { exports: {}, script, checksum };
     this.#modules.set(path, module);
     (script.runInThisContext() as ModuleFunction)(module.exports, this.require, module, path, this.#folder);
@@ -72,9 +72,9 @@ export class CompiledProgram {
   }
 }
 
-function bytecodeOf(path: string, checksum: number): Buffer | undefined {
-  if (!existsSync(path + COMPILED)) return undefined;
-  const file = readFileSync(path + COMPILED);
+function readBytecode(path: string, checksum: number): Buffer | undefined {
+  if (!existsSync(path + BYTECODE_SUFFIX)) return undefined;
+  const file = readFileSync(path + BYTECODE_SUFFIX);
   const bytecode = file.subarray(CHECKSUM_BYTES);
   return bytecode.length > 0 && file.readUInt32BE() === crc32(bytecode, checksum) ? bytecode : undefined;
 }

@@ -7,32 +7,32 @@ import { GCProfiler } from "node:v8";
  * profiler covers the gap, but is too expensive to run all the time.
  */
 export class MajorMarking {
-  readonly #observer = new PerformanceObserver((list) => this.#hear(list.getEntries()));
-  #isUnderWay = false;
+  readonly #observer = new PerformanceObserver((list) => this.#processEntries(list.getEntries()));
+  #isMarking = false;
 
   constructor() {
     this.#observer.observe({ entryTypes: ["gc"] });
   }
 
   /** Calls back among the next immediates, with what holds at that very moment. */
-  ask(answer: (isUnderWay: boolean) => void): void {
+  check(callback: (isMarking: boolean) => void): void {
     const profiler = new GCProfiler();
     profiler.start();
     setImmediate(() => {
-      this.#hear(this.#observer.takeRecords());
+      this.#processEntries(this.#observer.takeRecords());
       for (const { gcType } of profiler.stop().statistics) {
-        if (gcType === "IncrementalMarking") this.#isUnderWay = true;
-        else if (gcType === "MarkSweepCompact") this.#isUnderWay = false;
+        if (gcType === "IncrementalMarking") this.#isMarking = true;
+        else if (gcType === "MarkSweepCompact") this.#isMarking = false;
       }
-      answer(this.#isUnderWay);
+      callback(this.#isMarking);
     });
   }
 
-  #hear(entries: readonly PerformanceEntry[]): void {
+  #processEntries(entries: readonly PerformanceEntry[]): void {
     for (const entry of entries) {
       const kind = gcKind(entry);
-      if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#isUnderWay = true;
-      else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#isUnderWay = false;
+      if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#isMarking = true;
+      else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#isMarking = false;
     }
   }
 }

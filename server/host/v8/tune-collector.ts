@@ -10,10 +10,10 @@ import { collectNearLimit } from "./memory-pressure.ts";
 /** How much the old generation may grow before it is collected: V8's own choice takes a third more memory, for no less CPU. */
 const HEAP_GROWING_PERCENT = 60;
 /** Buffers beyond so many bytes */
-const FEW_BUFFER_BYTES = 64 * 1024 * 1024;
+const BUFFER_THRESHOLD_BYTES = 64 * 1024 * 1024;
 /** may grow by this part, too. */
 const BUFFER_GROWTH = 1 / 8;
-const LOOK_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 /** Two full collections within this time mean that a bulk load is running. */
 const BULK_GAP_MS = 500;
 /** For this long afterwards, more may be allocated between two of them: a share of the memory, up to a maximum. */
@@ -29,7 +29,7 @@ const MAX_BULK_BYTES = 64 * 1024 * 1024;
 export function tuneCollector(): void {
   // Compiled code is good only under the flags that it was saved with: those of the next start.
   flushCompileCache();
-  followMemory();
+  startAdjustingHeapGrowth();
   // V8 would make objects old from the start where many happened to be alive at one collection. A row of a scan then keeps its buffers until
   // the next full one, which stops the loop for 50 ms to free them.
   setFlagsFromString("--no-allocation-site-pretenuring");
@@ -45,14 +45,14 @@ export function tuneCollector(): void {
  * So would one that receives tens of megabytes a second, unless it is allowed `bulkBytes`.
  */
 export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes = 0): number {
-  const moreBytes = Math.max(bulkBytes, (bufferBytes - FEW_BUFFER_BYTES) * BUFFER_GROWTH);
-  const factor = 1 + (100 * moreBytes) / heapBytes / HEAP_GROWING_PERCENT;
+  const extraBytes = Math.max(bulkBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH);
+  const factor = 1 + (100 * extraBytes) / heapBytes / HEAP_GROWING_PERCENT;
   // In few steps: Node keeps the compiled code of threads apart for each value.
   return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
 }
 
 /** Keeps V8's growing percent in step with the size of the buffers and with the load. */
-function followMemory(): void {
+function startAdjustingHeapGrowth(): void {
   const bulkBytes = Math.min(machineMemoryBytes() * BULK_MEMORY_SHARE, MAX_BULK_BYTES);
   let [current, lastMajorMs, bulkUntilMs] = [0, -Infinity, 0];
   const adjust = (): void => {
@@ -71,7 +71,7 @@ function followMemory(): void {
   }).observe({ entryTypes: ["gc"] });
   const poll = (): void => {
     adjust();
-    after(LOOK_MS, poll, { keepsAlive: false });
+    after(POLL_INTERVAL_MS, poll, { keepsAlive: false });
   };
   poll();
 }

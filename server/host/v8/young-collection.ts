@@ -4,8 +4,8 @@ import { MajorMarking } from "./major-marking.ts";
 const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
 
 /** One count for a thread: what is alive at two collections grows old, so they must not follow each other closely. */
-let passedBytes = 0;
-let isComing = false;
+let bytesSinceCollection = 0;
+let isScheduled = false;
 let marking: MajorMarking | undefined;
 
 /**
@@ -24,12 +24,12 @@ export function collectYoungAfter(bytes: number): void {
   const { gc } = globalThis;
   if (!gc) return;
   marking ??= new MajorMarking();
-  passedBytes += bytes;
-  if (passedBytes < COLLECT_AFTER_BYTES || isComing) return;
-  isComing = true;
-  marking.ask((isUnderWay) => {
-    isComing = false;
-    passedBytes = 0;
-    if (!isUnderWay) gc({ type: "minor" });
+  bytesSinceCollection += bytes;
+  if (bytesSinceCollection < COLLECT_AFTER_BYTES || isScheduled) return;
+  isScheduled = true;
+  marking.check((isMarking) => {
+    isScheduled = false;
+    bytesSinceCollection = 0;
+    if (!isMarking) gc({ type: "minor" });
   });
 }

@@ -1,5 +1,5 @@
 import type { Certificate } from "./certificate.ts";
-import { constraintRefusal } from "./name-constraints.ts";
+import { checkNameConstraints } from "./name-constraints.ts";
 
 /** What the other side of a connection is taken for, as an object identifier of extended key usage. */
 export type Purpose = typeof SERVER | typeof CLIENT;
@@ -18,7 +18,7 @@ export interface ChainRules {
 }
 
 /** A chain from the certificate that was shown upwards; the last one is judged at its place. */
-interface Place {
+interface ChainPosition {
   readonly chain: readonly Certificate[];
   readonly last: Certificate;
   readonly isTrusted: boolean;
@@ -26,12 +26,12 @@ interface Place {
 }
 
 /** Why a certificate may not stand where it stands, or a chain is not good for its purpose; undefined: it may, it is. */
-type Check = (place: Place) => string | undefined;
+type Check = (position: ChainPosition) => string | undefined;
 
 /** Those of a whole chain come when it ends with one who is trusted. */
 export interface ChainChecks {
-  readonly place: Readonly<Record<string, Check>>;
-  readonly whole: Readonly<Record<string, Check>>;
+  readonly perCertificate: Readonly<Record<string, Check>>;
+  readonly wholeChain: Readonly<Record<string, Check>>;
 }
 
 /** SHA-2 with RSA, RSA-PSS and ECDSA, and Ed25519: what Go verifies. */
@@ -48,8 +48,13 @@ const MAX_CANDIDATES = 100;
 
 /** The rules of Go's crypto/x509, which differ from OpenSSL's: nothing is asked of the shown certificate's own key usage. */
 export const CHAIN_CHECKS: ChainChecks = {
-  place: { demands, dates, authority, length },
-  whole: { signatures, purpose, names },
+  perCertificate: {
+    demands: checkCriticalExtensions,
+    dates: checkValidityPeriod,
+    authority: checkIsCA,
+    length: checkPathLength,
+  },
+  wholeChain: { signatures: checkSignatures, purpose: checkExtendedKeyUsage, names: checkChainNameConstraints },
 };
 
 /**
@@ -57,130 +62,130 @@ export const CHAIN_CHECKS: ChainChecks = {
  * other presented certificates may serve as intermediates, in any order. Returns the reason for rejection, or undefined
  * if a path exists.
  */
-export function chainRefusal(shown: readonly Certificate[], rules: ChainRules): string | undefined {
-  const [leaf, ...others] = shown;
+export function verifyChain(presented: readonly Certificate[], rules: ChainRules): string | undefined {
+  const [leaf, ...intermediates] = presented;
   if (!leaf) return "tls: no certificate";
-  const search = new ChainSearch(others, rules);
-  return keyRefusal(leaf) ?? search.refusalOf([], leaf);
+  const search = new ChainSearch(intermediates, rules);
+  return checkKeySize(leaf) ?? search.extend([], leaf);
 }
 
 class ChainSearch {
-  readonly #others: readonly Certificate[];
+  readonly #intermediates: readonly Certificate[];
   readonly #rules: ChainRules;
-  #candidates = 0;
+  #candidateCount = 0;
 
-  constructor(others: readonly Certificate[], rules: ChainRules) {
-    this.#others = others;
+  constructor(intermediates: readonly Certificate[], rules: ChainRules) {
+    this.#intermediates = intermediates;
     this.#rules = rules;
   }
 
   /** Puts a certificate on top of a chain, and looks for those above it. */
-  refusalOf(below: readonly Certificate[], last: Certificate): string | undefined {
+  extend(below: readonly Certificate[], last: Certificate): string | undefined {
     const { trusted, checks = CHAIN_CHECKS } = this.#rules;
     const isTrusted = trusted.some(({ x509 }) => x509.raw.equals(last.x509.raw));
     const chain = [...below, last];
-    const place = { chain, last, isTrusted, rules: this.#rules };
-    const refusal = firstRefusal(checks.place, place);
-    if (refusal !== undefined) return refusal;
-    return isTrusted ? firstRefusal(checks.whole, place) : this.#refusalAbove(chain, last);
+    const position = { chain, last, isTrusted, rules: this.#rules };
+    const reason = runChecks(checks.perCertificate, position);
+    if (reason !== undefined) return reason;
+    return isTrusted ? runChecks(checks.wholeChain, position) : this.#searchIssuers(chain, last);
   }
 
   /** The first reason counts: the authority that was meant is found first. */
-  #refusalAbove(chain: readonly Certificate[], last: Certificate): string | undefined {
-    let first: string | undefined;
-    for (const candidate of [...this.#rules.trusted, ...this.#others]) {
+  #searchIssuers(chain: readonly Certificate[], last: Certificate): string | undefined {
+    let firstReason: string | undefined;
+    for (const candidate of [...this.#rules.trusted, ...this.#intermediates]) {
       if (candidate.subject !== last.issuer) continue;
-      if (++this.#candidates > MAX_CANDIDATES) return "x509: too many certificates to choose from";
-      if (chain.some((one) => isSame(one, candidate))) continue;
-      const refusal = this.refusalOf(chain, candidate);
-      if (refusal === undefined) return undefined;
-      first ??= refusal;
+      if (++this.#candidateCount > MAX_CANDIDATES) return "x509: too many certificates to choose from";
+      if (chain.some((certificate) => hasSameSubjectAndKey(certificate, candidate))) continue;
+      const reason = this.extend(chain, candidate);
+      if (reason === undefined) return undefined;
+      firstReason ??= reason;
     }
-    return first ?? "x509: certificate signed by unknown authority";
+    return firstReason ?? "x509: certificate signed by unknown authority";
   }
 }
 
-function firstRefusal(checks: Readonly<Record<string, Check>>, place: Place): string | undefined {
+function runChecks(checks: Readonly<Record<string, Check>>, position: ChainPosition): string | undefined {
   for (const check of Object.values(checks)) {
-    const refusal = check(place);
-    if (refusal !== undefined) return refusal;
+    const reason = check(position);
+    if (reason !== undefined) return reason;
   }
   return undefined;
 }
 
 /** The same authority in another certificate helps no chain. */
-function isSame(one: Certificate, other: Certificate): boolean {
-  return one.subject === other.subject && one.x509.publicKey.equals(other.x509.publicKey);
+function hasSameSubjectAndKey(certificate: Certificate, other: Certificate): boolean {
+  return certificate.subject === other.subject && certificate.x509.publicKey.equals(other.x509.publicKey);
 }
 
-function signatureRefusal(child: Certificate, issuer: Certificate): string | undefined {
+function checkSignature(child: Certificate, issuer: Certificate): string | undefined {
   if (!STRONG_SIGNATURES.some((pattern) => pattern.test(child.signatureAlgorithm))) {
     return "x509: cannot verify signature: insecure algorithm";
   }
   return (
-    keyRefusal(issuer) ??
+    checkKeySize(issuer) ??
     (child.x509.verify(issuer.x509.publicKey) ? undefined : "x509: certificate signed by unknown authority")
   );
 }
 
-function keyRefusal({ x509 }: Certificate): string | undefined {
+function checkKeySize({ x509 }: Certificate): string | undefined {
   const { modulusLength = MIN_RSA_BITS } = x509.publicKey.asymmetricKeyDetails ?? {};
   return modulusLength < MIN_RSA_BITS ? `crypto/rsa: ${String(modulusLength)}-bit keys are insecure` : undefined;
 }
 
 /** `2026-12-17T22:47:59Z` */
-function inSeconds(date: Date): string {
+function formatTime(date: Date): string {
   return date.toISOString().replace(/\.\d+Z$/, "Z");
 }
 
-function demands({ last }: Place): string | undefined {
-  return last.hasUnknownDemand ? "x509: unhandled critical extension" : undefined;
+function checkCriticalExtensions({ last }: ChainPosition): string | undefined {
+  return last.hasUnhandledCriticalExtension ? "x509: unhandled critical extension" : undefined;
 }
 
-function dates({ last: { x509 }, rules: { nowMs } }: Place): string | undefined {
+function checkValidityPeriod({ last: { x509 }, rules: { nowMs } }: ChainPosition): string | undefined {
   const { validFromDate, validToDate } = x509;
   const isEarly = nowMs < validFromDate.getTime();
   if (!isEarly && nowMs <= validToDate.getTime()) return undefined;
-  const limit = isEarly ? `before ${inSeconds(validFromDate)}` : `after ${inSeconds(validToDate)}`;
-  return `x509: certificate has expired or is not yet valid: current time ${inSeconds(new Date(nowMs))} is ${limit}`;
+  const limit = isEarly ? `before ${formatTime(validFromDate)}` : `after ${formatTime(validToDate)}`;
+  return `x509: certificate has expired or is not yet valid: current time ${formatTime(new Date(nowMs))} is ${limit}`;
 }
 
 /** Those of version 3 say whether they are authorities; an older one has to be trusted itself. */
-function authority({ last, chain, isTrusted }: Place): string | undefined {
-  const isAuthority = last.isAuthority ?? (isTrusted && !last.isVersion3);
-  if (chain.length === 1 || (isAuthority && last.maySign)) return undefined;
+function checkIsCA({ last, chain, isTrusted }: ChainPosition): string | undefined {
+  const isCA = last.isCA ?? (isTrusted && !last.isVersion3);
+  if (chain.length === 1 || (isCA && last.maySign)) return undefined;
   return "x509: certificate is not authorized to sign other certificates";
 }
 
-function length({ last: { maxPathLength = Infinity }, chain }: Place): string | undefined {
+function checkPathLength({ last: { maxPathLength = Infinity }, chain }: ChainPosition): string | undefined {
   // Neither the certificate that was shown counts nor the last.
   return chain.length - 2 > maxPathLength ? "x509: too many intermediates for path length constraint" : undefined;
 }
 
 /** From above: no key is used before somebody who is trusted has vouched for it. A stranger's could be slow on purpose. */
-function signatures({ chain }: Place): string | undefined {
+function checkSignatures({ chain }: ChainPosition): string | undefined {
   let issuer: Certificate | undefined;
   for (const certificate of chain.toReversed()) {
-    const refusal = issuer && signatureRefusal(certificate, issuer);
-    if (refusal !== undefined) return refusal;
+    const reason = issuer && checkSignature(certificate, issuer);
+    if (reason !== undefined) return reason;
     issuer = certificate;
   }
   return undefined;
 }
 
-function purpose({ chain, rules }: Place): string | undefined {
-  const isFor = ({ purposes }: Certificate): boolean =>
+function checkExtendedKeyUsage({ chain, rules }: ChainPosition): string | undefined {
+  const allowsPurpose = ({ purposes }: Certificate): boolean =>
     purposes === undefined || purposes.includes(rules.purpose) || purposes.includes(ANY_PURPOSE);
-  return chain.every(isFor) ? undefined : "x509: certificate specifies an incompatible key usage";
+  return chain.every(allowsPurpose) ? undefined : "x509: certificate specifies an incompatible key usage";
 }
 
-function names({ chain }: Place): string | undefined {
+function checkChainNameConstraints({ chain }: ChainPosition): string | undefined {
   for (const [index, { constraints }] of chain.entries()) {
     if (!constraints) continue;
     for (const below of chain.slice(0, index)) {
-      const refusal = constraintRefusal(constraints, below.names);
-      if (refusal === undefined) continue;
-      return `x509: a root or intermediate certificate is not authorized to sign for this name: ${refusal}`;
+      const reason = checkNameConstraints(constraints, below.names);
+      if (reason === undefined) continue;
+      return `x509: a root or intermediate certificate is not authorized to sign for this name: ${reason}`;
     }
   }
   return undefined;

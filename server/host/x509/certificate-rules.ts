@@ -1,6 +1,6 @@
 import type { PeerCertificate } from "node:tls";
-import { callerRefusal } from "./caller-address.ts";
-import { hostRefusal } from "./certificate-names.ts";
+import { verifyCallerAddress } from "./caller-address.ts";
+import { verifyHostname } from "./certificate-names.ts";
 import type { Certificate } from "./certificate.ts";
 import { RevocationList } from "./revocation-list.ts";
 
@@ -17,34 +17,34 @@ export interface CertificateRules {
 }
 
 /** Why a caller who has shown these certificates, its own first, is refused for what they say; undefined: it is not. */
-export function callerCheck(
+export function createClientCheck(
   rules: CertificateRules,
-): (shown: readonly Certificate[], address: string | undefined) => Promise<string | undefined> {
+): (presented: readonly Certificate[], address: string | undefined) => Promise<string | undefined> {
   const revocations = rules.crlFile === undefined ? undefined : new RevocationList(rules.crlFile);
-  return async (shown, address) => {
-    const [own] = shown;
-    if (!own) return undefined;
-    const refusal = nameRefusal(own, rules) ?? revocations?.refusalOf(shown.map(({ x509 }) => x509.serialNumber));
-    if (refusal !== undefined || !rules.checksCallerAddress || address === undefined) return refusal;
-    return callerRefusal(own.names, address.replace(/^::ffff:/, ""));
+  return async (presented, address) => {
+    const [leaf] = presented;
+    if (!leaf) return undefined;
+    const reason = checkAllowedNames(leaf, rules) ?? revocations?.check(presented.map(({ x509 }) => x509.serialNumber));
+    if (reason !== undefined || !rules.checksCallerAddress || address === undefined) return reason;
+    return verifyCallerAddress(leaf.names, address.replace(/^::ffff:/, ""));
   };
 }
 
 /** Why the other side's certificate is refused for whom it names; undefined: it is not. */
-export function nameRefusal(
+export function checkAllowedNames(
   certificate: Certificate,
   { allowedCommonNames = [], allowedHostnames = [] }: CertificateRules,
 ): string | undefined {
   if (allowedCommonNames.length === 0 && allowedHostnames.length === 0) return undefined;
   const isAllowed =
     allowedCommonNames.length > 0
-      ? allowedCommonNames.includes(commonNameOf(certificate))
-      : allowedHostnames.some((host) => hostRefusal(certificate.names, host) === undefined);
+      ? allowedCommonNames.includes(readCommonName(certificate))
+      : allowedHostnames.some((host) => verifyHostname(certificate.names, host) === undefined);
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 
 /** Of several the last one counts, as in Go. */
-function commonNameOf({ x509 }: Certificate): string {
+function readCommonName({ x509 }: Certificate): string {
   const { subject } = x509.toLegacyObject();
   // Of several there is a list, of none nothing, whatever the type says.
   return [(subject as Partial<PeerCertificate["subject"]> | undefined)?.CN ?? []].flat().at(-1) ?? "";

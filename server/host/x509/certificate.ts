@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
-import { namesIn, NO_NAMES, type CertificateNames } from "./certificate-names.ts";
-import { derElements, hexOf, innerElements, OCTET_STRING, type DerElement } from "./der.ts";
-import { constraintsIn, type NameConstraints } from "./name-constraints.ts";
+import { parseAlternativeNames, NO_NAMES, type CertificateNames } from "./certificate-names.ts";
+import { derElements, contentHex, innerElements, OCTET_STRING, type DerElement } from "./der.ts";
+import { parseNameConstraints, type NameConstraints } from "./name-constraints.ts";
 
 /** A parsed X.509 certificate, with the fields that chain verification needs (RFC 5280 §4). */
 export interface Certificate {
@@ -15,7 +15,7 @@ export interface Certificate {
   /** Older ones cannot say what they are for. */
   readonly isVersion3: boolean;
   /** Whether it may vouch for others; undefined: it does not say. */
-  readonly isAuthority: boolean | undefined;
+  readonly isCA: boolean | undefined;
   /** How many certificates of authorities may stand between it and the last; undefined: any number. */
   readonly maxPathLength: number | undefined;
   /** Whether its key may sign certificates; a key may do whatever it is not said to be for. */
@@ -26,7 +26,7 @@ export interface Certificate {
   /** Whom it may vouch for. */
   readonly constraints: NameConstraints | undefined;
   /** Says something that whoever does not know it has to refuse. */
-  readonly hasUnknownDemand: boolean;
+  readonly hasUnhandledCriticalExtension: boolean;
 }
 
 const VERSION = 0xa0;
@@ -44,7 +44,15 @@ const NAME_CONSTRAINTS = "551d1e";
 const DISTRIBUTION_POINTS = "551d1f";
 const EXTENDED_KEY_USAGE = "551d25";
 /** Those that may be critical and need no look here: revocation lists, policies, the issuer's key, purposes. */
-const HARMLESS = new Set([DISTRIBUTION_POINTS, "551d20", "551d21", "551d23", "551d24", EXTENDED_KEY_USAGE, "551d36"]);
+const IGNORABLE_EXTENSIONS = new Set([
+  DISTRIBUTION_POINTS,
+  "551d20",
+  "551d21",
+  "551d23",
+  "551d24",
+  EXTENDED_KEY_USAGE,
+  "551d36",
+]);
 
 /** keyCertSign is the sixth bit from the left. */
 const KEY_CERT_SIGN = 0x04;
@@ -57,29 +65,31 @@ interface Extension {
 /** Reads a certificate. Throws if it is none, or says the same thing twice. */
 export function readCertificate(x509: X509Certificate): Certificate {
   const [toBeSigned, algorithm] = innerElements(derElements(x509.raw)[0]);
-  const all = innerElements(toBeSigned);
-  const fields = all.filter(({ tag }) => tag !== VERSION);
+  const allFields = innerElements(toBeSigned);
+  const fields = allFields.filter(({ tag }) => tag !== VERSION);
   // Serial number, algorithm, issuer, dates, subject, key.
   const [, , issuer, , subject] = fields;
-  const extensions = extensionsOf(fields.find(({ tag }) => tag === EXTENSIONS));
+  const extensions = parseExtensions(fields.find(({ tag }) => tag === EXTENSIONS));
   checkDistributionPoints(extensions.get(DISTRIBUTION_POINTS));
   const names = extensions.get(ALTERNATIVE_NAMES);
   const constraints = extensions.get(NAME_CONSTRAINTS);
-  const read = {
-    names: names ? namesIn(names.value) : NO_NAMES,
-    constraints: constraints && constraintsIn(constraints.value),
+  const parsed = {
+    names: names ? parseAlternativeNames(names.value) : NO_NAMES,
+    constraints: constraints && parseNameConstraints(constraints.value),
   };
   return {
     x509,
-    subject: hexOf(subject),
-    issuer: hexOf(issuer),
-    signatureAlgorithm: hexOf(algorithm),
-    isVersion3: innerElements(all.find(({ tag }) => tag === VERSION))[0]?.content[0] === 2,
+    subject: contentHex(subject),
+    issuer: contentHex(issuer),
+    signatureAlgorithm: contentHex(algorithm),
+    isVersion3: innerElements(allFields.find(({ tag }) => tag === VERSION))[0]?.content[0] === 2,
     ...basicConstraints(extensions.get(BASIC_CONSTRAINTS)),
     maySign: maySign(extensions.get(KEY_USAGE)),
-    purposes: purposesOf(x509, extensions.get(EXTENDED_KEY_USAGE)),
-    ...read,
-    hasUnknownDemand: [...extensions].some(([id, { isCritical }]) => isCritical && !isKnown(id, read)),
+    purposes: parsePurposes(x509, extensions.get(EXTENDED_KEY_USAGE)),
+    ...parsed,
+    hasUnhandledCriticalExtension: [...extensions].some(
+      ([id, { isCritical }]) => isCritical && !isHandledExtension(id, parsed),
+    ),
   };
 }
 
@@ -90,7 +100,7 @@ function checkDistributionPoints(extension: Extension | undefined): void {
     throw new Error("x509: invalid CRL distribution point");
 }
 
-function purposesOf(x509: X509Certificate, extension: Extension | undefined): readonly string[] | undefined {
+function parsePurposes(x509: X509Certificate, extension: Extension | undefined): readonly string[] | undefined {
   if (!extension) return undefined;
   // Missing if it cannot be read, whatever its type says.
   const purposes = x509.keyUsage as readonly string[] | undefined;
@@ -98,31 +108,31 @@ function purposesOf(x509: X509Certificate, extension: Extension | undefined): re
   return purposes.length > 0 ? purposes : undefined;
 }
 
-function isKnown(id: string, { names, constraints }: Pick<Certificate, "names" | "constraints">): boolean {
+function isHandledExtension(id: string, { names, constraints }: Pick<Certificate, "names" | "constraints">): boolean {
   if (id === ALTERNATIVE_NAMES) return names !== NO_NAMES;
   if (id === NAME_CONSTRAINTS) return constraints?.isComplete === true;
-  return id === KEY_USAGE || id === BASIC_CONSTRAINTS || HARMLESS.has(id);
+  return id === KEY_USAGE || id === BASIC_CONSTRAINTS || IGNORABLE_EXTENSIONS.has(id);
 }
 
-function extensionsOf(element: DerElement | undefined): ReadonlyMap<string, Extension> {
-  const found = new Map<string, Extension>();
+function parseExtensions(element: DerElement | undefined): ReadonlyMap<string, Extension> {
+  const extensions = new Map<string, Extension>();
   for (const extension of element ? innerElements(derElements(element.content)[0]) : []) {
     const [id, ...rest] = innerElements(extension);
     const value = rest.at(-1);
     if (!id || value?.tag !== OCTET_STRING) throw new Error("x509: malformed extension");
-    if (found.has(hexOf(id))) throw new Error("x509: certificate contains duplicate extensions");
+    if (extensions.has(contentHex(id))) throw new Error("x509: certificate contains duplicate extensions");
     const isCritical = rest.length > 1 && rest[0]?.tag === BOOLEAN && rest[0].content[0] !== 0;
-    found.set(hexOf(id), { isCritical, value: value.content });
+    extensions.set(contentHex(id), { isCritical, value: value.content });
   }
-  return found;
+  return extensions;
 }
 
-function basicConstraints(extension: Extension | undefined): Pick<Certificate, "isAuthority" | "maxPathLength"> {
-  if (!extension) return { isAuthority: undefined, maxPathLength: undefined };
+function basicConstraints(extension: Extension | undefined): Pick<Certificate, "isCA" | "maxPathLength"> {
+  if (!extension) return { isCA: undefined, maxPathLength: undefined };
   const fields = innerElements(derElements(extension.value)[0]);
-  const isAuthority = fields.some(({ tag, content }) => tag === BOOLEAN && content[0] !== 0);
+  const isCA = fields.some(({ tag, content }) => tag === BOOLEAN && content[0] !== 0);
   const length = fields.find(({ tag }) => tag === INTEGER);
-  return { isAuthority, maxPathLength: length && Number.parseInt(hexOf(length) || "0", 16) };
+  return { isCA, maxPathLength: length && Number.parseInt(contentHex(length) || "0", 16) };
 }
 
 function maySign(extension: Extension | undefined): boolean {

@@ -7,13 +7,13 @@ export interface DerElement {
 
 /** The elements that stand one after the other. Throws if they are cut short. */
 export function derElements(bytes: Uint8Array): readonly DerElement[] {
-  const found: DerElement[] = [];
+  const elements: DerElement[] = [];
   for (let offset = 0; offset < bytes.length;) {
-    const { start, end } = extentAt(bytes, offset);
-    found.push({ tag: bytes[offset] ?? 0, content: bytes.subarray(start, end) });
+    const { start, end } = contentBounds(bytes, offset);
+    elements.push({ tag: bytes[offset] ?? 0, content: bytes.subarray(start, end) });
     offset = end;
   }
-  return found;
+  return elements;
 }
 
 /** The elements within one; none within none. */
@@ -27,12 +27,12 @@ export const OCTET_STRING = 0x04;
 /** How many elements a reader can find at any depth, also within octet strings. What cannot be read counts as the most that fit. */
 export function countElements(bytes: Uint8Array): number {
   let count = 0;
-  const waiting = [bytes];
-  for (let next = waiting.pop(); next; next = waiting.pop()) {
+  const pending = [bytes];
+  for (let next = pending.pop(); next; next = pending.pop()) {
     try {
       for (const { tag, content } of derElements(next)) {
         count++;
-        if ((tag & CONSTRUCTED) !== 0 || tag === OCTET_STRING) waiting.push(content);
+        if ((tag & CONSTRUCTED) !== 0 || tag === OCTET_STRING) pending.push(content);
       }
     } catch {
       count += next.length / 2;
@@ -42,12 +42,12 @@ export function countElements(bytes: Uint8Array): number {
 }
 
 /** An element's content in hexadecimal. */
-export function hexOf(element: DerElement | undefined): string {
+export function contentHex(element: DerElement | undefined): string {
   return Buffer.from(element?.content ?? []).toString("hex");
 }
 
 /** Where the content of the element lies: the length stands in one byte, or in as many as the first one says. */
-function extentAt(bytes: Uint8Array, offset: number): { readonly start: number; readonly end: number } {
+function contentBounds(bytes: Uint8Array, offset: number): { readonly start: number; readonly end: number } {
   const first = bytes[offset + 1] ?? 0;
   // OpenSSL reads BER, too, and would find other elements than are found here.
   if (first === 0x80 || ((bytes[offset] ?? 0) & 0x1f) === 0x1f)

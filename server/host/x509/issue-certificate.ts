@@ -19,7 +19,7 @@ import {
 } from "@peculiar/x509";
 import { KEY_ALGORITHM, signingAlgorithm, type SigningAlgorithm } from "./signing-algorithm.ts";
 
-const SIGNER = KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign;
+const CA_KEY_USAGES = KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign;
 
 /** A certificate and its key (PKCS #8), both in PEM. */
 export interface IssuedCertificate {
@@ -34,7 +34,7 @@ export interface CertificateRequest {
   /** DNS names and addresses of whoever shows it. */
   readonly hosts: readonly string[];
   /** Whether it may vouch for others. */
-  readonly isAuthority: boolean;
+  readonly isCA: boolean;
   /** No server may show it: clients take the common name for a host if a certificate names no hosts. */
   readonly isClientOnly?: boolean;
   readonly notBefore: Date;
@@ -47,8 +47,8 @@ export interface CertificateRequest {
 export async function issueCertificate(request: CertificateRequest): Promise<IssuedCertificate> {
   const { subject, notBefore, notAfter, issuer } = request;
   const keys = await crypto.subtle.generateKey(KEY_ALGORITHM, true, ["sign", "verify"]);
-  const itself = { subject, publicKey: keys.publicKey, signingKey: keys.privateKey, algorithm: KEY_ALGORITHM };
-  const signer: Signer = issuer ? await signerOf(issuer) : itself;
+  const selfSigner = { subject, publicKey: keys.publicKey, signingKey: keys.privateKey, algorithm: KEY_ALGORITHM };
+  const signer: Signer = issuer ? await loadSigner(issuer) : selfSigner;
   const certificate = await X509CertificateGenerator.create({
     serialNumber: randomSerial(),
     subject,
@@ -59,7 +59,7 @@ export async function issueCertificate(request: CertificateRequest): Promise<Iss
     publicKey: keys.publicKey,
     signingKey: signer.signingKey,
     extensions: [
-      ...extensionsOf(request),
+      ...buildExtensions(request),
       await SubjectKeyIdentifierExtension.create(keys.publicKey),
       signer.keyId === undefined
         ? await AuthorityKeyIdentifierExtension.create(signer.publicKey)
@@ -74,10 +74,10 @@ export async function issueCertificate(request: CertificateRequest): Promise<Iss
  * A self-signed certificate with the name, key and dates of an intermediate authority. To trust it is to trust what that authority
  * signs, and nothing else of its root. The intermediate itself would not do: OpenSSL wants every chain to end self-signed.
  */
-export async function selfSignedTwin(authority: IssuedCertificate): Promise<string> {
-  const { subject, publicKey, signingKey, algorithm, keyId } = await signerOf(authority);
-  const { notBefore, notAfter } = new X509Certificate(authority.certificate);
-  const twin = await X509CertificateGenerator.create({
+export async function selfSignedCopy(ca: IssuedCertificate): Promise<string> {
+  const { subject, publicKey, signingKey, algorithm, keyId } = await loadSigner(ca);
+  const { notBefore, notAfter } = new X509Certificate(ca.certificate);
+  const copy = await X509CertificateGenerator.create({
     serialNumber: randomSerial(),
     subject,
     issuer: subject,
@@ -87,24 +87,24 @@ export async function selfSignedTwin(authority: IssuedCertificate): Promise<stri
     publicKey,
     signingKey,
     extensions: [
-      ...extensionsOf({ hosts: [], isAuthority: true }),
+      ...buildExtensions({ hosts: [], isCA: true }),
       keyId === undefined
         ? await SubjectKeyIdentifierExtension.create(publicKey)
         : new SubjectKeyIdentifierExtension(keyId),
     ],
   });
-  return `${twin.toString("pem")}\n`;
+  return `${copy.toString("pem")}\n`;
 }
 
-function extensionsOf({
+function buildExtensions({
   hosts,
-  isAuthority,
+  isCA,
   isClientOnly = false,
-}: Pick<CertificateRequest, "hosts" | "isAuthority" | "isClientOnly">): readonly Extension[] {
+}: Pick<CertificateRequest, "hosts" | "isCA" | "isClientOnly">): readonly Extension[] {
   const names = hosts.map((host) => ({ type: isIP(host) === 0 ? ("dns" as const) : ("ip" as const), value: host }));
   return [
-    new BasicConstraintsExtension(isAuthority, undefined, true),
-    new KeyUsagesExtension(KeyUsageFlags.digitalSignature | (isAuthority ? SIGNER : 0), true),
+    new BasicConstraintsExtension(isCA, undefined, true),
+    new KeyUsagesExtension(KeyUsageFlags.digitalSignature | (isCA ? CA_KEY_USAGES : 0), true),
     new ExtendedKeyUsageExtension([
       ...(isClientOnly ? [] : [ExtendedKeyUsage.serverAuth]),
       ExtendedKeyUsage.clientAuth,
@@ -123,7 +123,7 @@ interface Signer {
   readonly keyId?: string | undefined;
 }
 
-async function signerOf({ certificate, key }: IssuedCertificate): Promise<Signer> {
+async function loadSigner({ certificate, key }: IssuedCertificate): Promise<Signer> {
   const issuer = new X509Certificate(certificate);
   const { subjectName: subject, publicKey } = issuer;
   const algorithm = signingAlgorithm(key);

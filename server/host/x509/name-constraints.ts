@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { addressText, NAME_KINDS, namesOf, type CertificateNames } from "./certificate-names.ts";
+import { formatIpAddress, SUPPORTED_NAME_TAGS, parseGeneralNames, type CertificateNames } from "./certificate-names.ts";
 import { derElements, type DerElement } from "./der.ts";
 
 /** A CA's name constraints: the names for which it may and may not issue certificates (RFC 5280 §4.2.1.10). */
@@ -14,33 +14,37 @@ const PERMITTED = 0xa0;
 const EXCLUDED = 0xa1;
 
 /** What stands in the extension. */
-export function constraintsIn(extension: Uint8Array): NameConstraints {
+export function parseNameConstraints(extension: Uint8Array): NameConstraints {
   const parts = derElements(derElements(extension)[0]?.content ?? new Uint8Array());
-  const of = (wanted: number): readonly DerElement[] =>
+  const subtreesWithTag = (subtreesTag: number): readonly DerElement[] =>
     parts
-      .filter(({ tag }) => tag === wanted)
+      .filter(({ tag }) => tag === subtreesTag)
       .flatMap(({ content }) => derElements(content))
       // A subtree is a name and, in theory, how deep it goes.
       .flatMap(({ content }) => derElements(content).slice(0, 1));
-  const [permitted, excluded] = [of(PERMITTED), of(EXCLUDED)];
-  const isComplete = [...permitted, ...excluded].every(({ tag }) => NAME_KINDS.has(tag));
-  return { permitted: namesOf(permitted, [8, 32]), excluded: namesOf(excluded, [8, 32]), isComplete };
+  const [permitted, excluded] = [subtreesWithTag(PERMITTED), subtreesWithTag(EXCLUDED)];
+  const isComplete = [...permitted, ...excluded].every(({ tag }) => SUPPORTED_NAME_TAGS.has(tag));
+  return {
+    permitted: parseGeneralNames(permitted, [8, 32]),
+    excluded: parseGeneralNames(excluded, [8, 32]),
+    isComplete,
+  };
 }
 
 /** Why constraints forbid that a certificate has these names; undefined: they do not. */
-export function constraintRefusal(
+export function checkNameConstraints(
   { permitted, excluded }: NameConstraints,
   names: CertificateNames,
 ): string | undefined {
-  for (const { kind, of, isWithin } of RULES) {
-    const [only, never] = [of(permitted), of(excluded)];
-    if (only.length === 0 && never.length === 0) continue;
-    for (const name of of(names)) {
-      if (only.length > 0 && !only.some((constraint) => isWithin(name, constraint, false))) {
-        return `${kind} ${JSON.stringify(textOf(name))} is not permitted by any constraint`;
+  for (const { kind, select, isWithin } of RULES) {
+    const [permittedNames, excludedNames] = [select(permitted), select(excluded)];
+    if (permittedNames.length === 0 && excludedNames.length === 0) continue;
+    for (const name of select(names)) {
+      if (permittedNames.length > 0 && !permittedNames.some((constraint) => isWithin(name, constraint, false))) {
+        return `${kind} ${JSON.stringify(formatName(name))} is not permitted by any constraint`;
       }
-      if (never.some((constraint) => isWithin(name, constraint, true))) {
-        return `${kind} ${JSON.stringify(textOf(name))} is excluded by a constraint`;
+      if (excludedNames.some((constraint) => isWithin(name, constraint, true))) {
+        return `${kind} ${JSON.stringify(formatName(name))} is excluded by a constraint`;
       }
     }
   }
@@ -51,23 +55,23 @@ type Name = string | Uint8Array;
 
 interface Rule {
   readonly kind: string;
-  readonly of: (names: CertificateNames) => readonly Name[];
+  readonly select: (names: CertificateNames) => readonly Name[];
   /** What cannot be compared is outside of what is permitted and within what is excluded. */
   readonly isWithin: (name: Name, constraint: Name, isExcluding: boolean) => boolean;
 }
 
 const RULES: readonly Rule[] = [
-  { kind: "IP address", of: ({ addresses }) => addresses, isWithin: isInNetwork },
-  { kind: "DNS name", of: ({ hosts }) => hosts, isWithin: isInDomain },
+  { kind: "IP address", select: ({ addresses }) => addresses, isWithin: isInNetwork },
+  { kind: "DNS name", select: ({ hosts }) => hosts, isWithin: isInDomain },
   {
     kind: "URI",
-    of: ({ uris }) => uris,
+    select: ({ uris }) => uris,
     isWithin: (uri, domain, isExcluding) => {
-      const host = hostOfUri(String(uri));
+      const host = uriHostname(String(uri));
       return host === undefined ? isExcluding : isInDomain(host, domain, isExcluding);
     },
   },
-  { kind: "email address", of: ({ emails }) => emails, isWithin: isMailbox },
+  { kind: "email address", select: ({ emails }) => emails, isWithin: matchesMailbox },
 ];
 
 function isInNetwork(address: Name, network: Name): boolean {
@@ -79,19 +83,19 @@ function isInNetwork(address: Name, network: Name): boolean {
 
 /** `example.com` holds itself and everything below it, `.example.com` only what is below, and nothing at all everything. */
 function isInDomain(name: Name, domain: Name, isExcluding: boolean): boolean {
-  const [host, within] = [String(name).toLowerCase(), String(domain).toLowerCase()];
-  if (within === "" || host === within) return true;
-  if (host.endsWith(within.startsWith(".") ? within : `.${within}`)) return true;
+  const [host, suffix] = [String(name).toLowerCase(), String(domain).toLowerCase()];
+  if (suffix === "" || host === suffix) return true;
+  if (host.endsWith(suffix.startsWith(".") ? suffix : `.${suffix}`)) return true;
   // A star could stand for the very host that is excluded.
-  return isExcluding && host.startsWith("*.") && within.slice(within.indexOf(".")) === host.slice(1);
+  return isExcluding && host.startsWith("*.") && suffix.slice(suffix.indexOf(".")) === host.slice(1);
 }
 
 /** A constraint is a mailbox, or the domain of many. */
-function isMailbox(email: Name, constraint: Name, isExcluding: boolean): boolean {
-  const [mailbox, wanted] = [splitMailbox(String(email)), splitMailbox(String(constraint))];
+function matchesMailbox(email: Name, constraint: Name, isExcluding: boolean): boolean {
+  const [mailbox, required] = [splitMailbox(String(email)), splitMailbox(String(constraint))];
   if (mailbox.local === undefined) return isExcluding;
-  if (wanted.local === undefined) return isInDomain(mailbox.domain, wanted.domain, isExcluding);
-  return mailbox.local === wanted.local && mailbox.domain === wanted.domain;
+  if (required.local === undefined) return isInDomain(mailbox.domain, required.domain, isExcluding);
+  return mailbox.local === required.local && mailbox.domain === required.domain;
 }
 
 function splitMailbox(text: string): { readonly local: string | undefined; readonly domain: string } {
@@ -100,11 +104,11 @@ function splitMailbox(text: string): { readonly local: string | undefined; reado
 }
 
 /** Undefined: it has none, or an address, neither of which can be in a domain. */
-function hostOfUri(uri: string): string | undefined {
+function uriHostname(uri: string): string | undefined {
   const host = URL.parse(uri)?.hostname ?? "";
   return host === "" || host.startsWith("[") || isIP(host) !== 0 ? undefined : host;
 }
 
-function textOf(name: Name): string {
-  return typeof name === "string" ? name : addressText(name);
+function formatName(name: Name): string {
+  return typeof name === "string" ? name : formatIpAddress(name);
 }

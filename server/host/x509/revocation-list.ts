@@ -8,7 +8,7 @@ import { revokedSerials } from "./revoked-serials.ts";
  */
 export class RevocationList {
   readonly #path: string;
-  #stamp = "";
+  #fingerprint = "";
   #serials: ReadonlySet<string> = new Set();
 
   constructor(path: string) {
@@ -16,27 +16,27 @@ export class RevocationList {
   }
 
   /** Why certificates with these serial numbers (hexadecimal) are refused; undefined: none is revoked. */
-  refusalOf(serials: readonly string[]): string | undefined {
+  check(serials: readonly string[]): string | undefined {
     try {
       this.#refresh();
     } catch (error) {
       return `cannot read the certificate revocation list ${this.#path}: ${(error as Error).message}`;
     }
-    const revoked = serials.map(plainSerial).find((serial) => this.#serials.has(serial));
+    const revoked = serials.map(normalizeSerial).find((serial) => this.#serials.has(serial));
     return revoked === undefined ? undefined : `transport: certificate serial ${revoked} revoked`;
   }
 
   #refresh(): void {
     const { ino, size, mtimeMs } = statSync(this.#path);
-    const stamp = `${String(ino)}:${String(size)}:${String(mtimeMs)}`;
-    if (stamp === this.#stamp) return;
-    this.#serials = new Set(revokedSerials(readFileSync(this.#path)).map(plainSerial));
-    this.#stamp = stamp;
+    const fingerprint = `${String(ino)}:${String(size)}:${String(mtimeMs)}`;
+    if (fingerprint === this.#fingerprint) return;
+    this.#serials = new Set(revokedSerials(readFileSync(this.#path)).map(normalizeSerial));
+    this.#fingerprint = fingerprint;
   }
 }
 
 /** Whole bytes in lower case, without the zeros that may stand in front. */
-function plainSerial(hex: string): string {
+function normalizeSerial(hex: string): string {
   const digits = hex.toLowerCase().replace(/^0+/, "");
   return digits.length % 2 === 0 ? digits : `0${digits}`;
 }

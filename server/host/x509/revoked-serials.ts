@@ -10,18 +10,18 @@ export function revokedSerials(der: Uint8Array): readonly string[] {
   if (toBeSigned?.tag !== SEQUENCE) throw new Error("not a DER-encoded certificate revocation list");
   const fields = derElements(toBeSigned.content);
   // Algorithm and issuer are sequences too, and the only ones before the times.
-  const firstTime = fields.findIndex(({ tag }) => TIMES.has(tag));
+  const firstTime = fields.findIndex(({ tag }) => TIME_TAGS.has(tag));
   if (firstTime < 0) throw new Error("not a certificate revocation list: it has no update time");
   const revoked = fields.slice(firstTime).find(({ tag }) => tag === SEQUENCE);
-  return revoked ? derElements(revoked.content).map(serialOf) : [];
+  return revoked ? derElements(revoked.content).map(readSerial) : [];
 }
 
 const INTEGER = 0x02;
 const SEQUENCE = 0x30;
 /** UTCTime and GeneralizedTime. */
-const TIMES: ReadonlySet<number> = new Set([0x17, 0x18]);
+const TIME_TAGS: ReadonlySet<number> = new Set([0x17, 0x18]);
 
-function serialOf(entry: DerElement): string {
+function readSerial(entry: DerElement): string {
   const [serial] = entry.tag === SEQUENCE ? derElements(entry.content) : [];
   if (serial?.tag !== INTEGER) throw new Error("a revocation list entry has no serial number");
   return Buffer.from(serial.content).toString("hex");

@@ -18,7 +18,7 @@ export interface SelfSignedOptions {
 }
 
 /** A certificate and its key on disk. */
-export interface SelfSigned {
+export interface SelfSignedFiles {
   readonly certFile: string;
   readonly keyFile: string;
 }
@@ -27,7 +27,7 @@ export interface SelfSigned {
  * Returns the certificate for --auto-tls and --peer-auto-tls, and generates a self-signed one if none exists. Clients
  * cannot verify it, so it protects against eavesdropping but not against impersonation.
  */
-export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned> {
+export async function selfSigned(options: SelfSignedOptions): Promise<SelfSignedFiles> {
   const { folder, logger } = options;
   const certFile = join(folder, "cert.pem");
   const keyFile = join(folder, "key.pem");
@@ -35,8 +35,8 @@ export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned
   const { certificate, key } = await generate(options);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   // The key comes first: a crash in between leaves a key alone, which is made anew.
-  await place(keyFile, key, 0o600);
-  await place(certFile, certificate, 0o644);
+  await writeAtomically(keyFile, key, 0o600);
+  await writeAtomically(certFile, certificate, 0o644);
   logger.info("created cert file", { path: certFile });
   logger.info("created key file", { path: keyFile });
   return { certFile, keyFile };
@@ -49,12 +49,12 @@ async function generate({ hosts, validityYears, clock, logger }: SelfSignedOptio
   logger.warn("automatically generate certificates", {
     "certificate-validity-bound-not-after": notAfter.toISOString(),
   });
-  const named = hosts.filter((host) => host !== "");
-  return issueCertificate({ subject: "O=etcd", hosts: named, isAuthority: true, notBefore, notAfter });
+  const nonEmptyHosts = hosts.filter((host) => host !== "");
+  return issueCertificate({ subject: "O=etcd", hosts: nonEmptyHosts, isCA: true, notBefore, notAfter });
 }
 
-async function place(path: string, pem: string, mode: number): Promise<void> {
-  const fresh = `${path}.tmp`;
-  await writeFile(fresh, pem, { mode });
-  await rename(fresh, path);
+async function writeAtomically(path: string, pem: string, mode: number): Promise<void> {
+  const tempPath = `${path}.tmp`;
+  await writeFile(tempPath, pem, { mode });
+  await rename(tempPath, path);
 }

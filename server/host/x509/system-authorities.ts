@@ -5,7 +5,7 @@ import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { pemCertificates } from "./pem-certificates.ts";
 
 /** Where Linux distributions keep all authorities in one file; the first that there is counts. */
-const FILES = [
+const BUNDLE_FILES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
   "/etc/ssl/ca-bundle.pem",
@@ -14,7 +14,7 @@ const FILES = [
   "/etc/ssl/cert.pem",
 ];
 /** Where they keep one file for each; every one counts. */
-const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
+const CERTIFICATE_FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 let isDone = false;
 
@@ -22,28 +22,29 @@ let isDone = false;
  * Makes connections without a CA file trust the system's CAs, as Go programs do, instead of Node's built-in list. If
  * the system has no CAs, Node's list stays.
  */
-export function trustSystemAuthorities(): void {
+export function trustSystemCAs(): void {
   if (isDone) return;
   isDone = true;
-  const authorities = systemAuthorities(process.env);
-  if (authorities.length > 0) setDefaultCACertificates([...authorities, ...getCACertificates("extra")]);
+  const caCertificates = readSystemCAs(process.env);
+  if (caCertificates.length > 0) setDefaultCACertificates([...caCertificates, ...getCACertificates("extra")]);
 }
 
 /**
  * Reads the CA certificates of the system's trust store, in PEM. SSL_CERT_FILE and SSL_CERT_DIR override its location,
  * as in Go (crypto/x509, loadSystemRoots).
  */
-export function systemAuthorities(environment: Readonly<Record<string, string | undefined>>): readonly string[] {
+export function readSystemCAs(environment: Readonly<Record<string, string | undefined>>): readonly string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
-  const found = (file ? [file] : FILES).map(certificatesIn).find((certificates) => certificates !== undefined) ?? [];
-  const others = (folders ? folders.split(":") : FOLDERS)
-    .flatMap(filesIn)
-    .flatMap((path) => certificatesIn(path) ?? []);
-  return [...new Set([...found, ...others])].filter(isReadable);
+  const fromBundle =
+    (file ? [file] : BUNDLE_FILES).map(readCertificates).find((certificates) => certificates !== undefined) ?? [];
+  const fromFolders = (folders ? folders.split(":") : CERTIFICATE_FOLDERS)
+    .flatMap(listFiles)
+    .flatMap((path) => readCertificates(path) ?? []);
+  return [...new Set([...fromBundle, ...fromFolders])].filter(isParsable);
 }
 
 /** Undefined: there is no such file, or none that may be read. */
-function certificatesIn(path: string): readonly string[] | undefined {
+function readCertificates(path: string): readonly string[] | undefined {
   try {
     return pemCertificates(readFileSync(path, "latin1"));
   } catch {
@@ -51,7 +52,7 @@ function certificatesIn(path: string): readonly string[] | undefined {
   }
 }
 
-function filesIn(folder: string): readonly string[] {
+function listFiles(folder: string): readonly string[] {
   try {
     return readdirSync(folder).map((name) => join(folder, name));
   } catch {
@@ -60,7 +61,7 @@ function filesIn(folder: string): readonly string[] {
 }
 
 /** One that cannot be read must not cost all others. */
-function isReadable(certificate: string): boolean {
+function isParsable(certificate: string): boolean {
   try {
     return new X509Certificate(certificate).subject !== undefined;
   } catch {

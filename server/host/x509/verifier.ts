@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { getCACertificates } from "node:tls";
-import { chainRefusal, type Purpose } from "./certificate-chain.ts";
+import { verifyChain, type Purpose } from "./certificate-chain.ts";
 import { readCertificate, type Certificate } from "./certificate.ts";
 import { nodeClock } from "../node-clock.ts";
-import { trustSystemAuthorities } from "./system-authorities.ts";
-import type { FreshMaterial, TlsMaterial } from "../tls/tls-material.ts";
+import { trustSystemCAs } from "./system-authorities.ts";
+import type { ReloadingTlsMaterial, TlsMaterial } from "../tls/tls-material.ts";
 
 /**
  * Verifies certificate chains against a port's trusted CAs by the rules of Go, and therefore of etcd. OpenSSL's own
@@ -12,39 +12,43 @@ import type { FreshMaterial, TlsMaterial } from "../tls/tls-material.ts";
  * intermediate CA that is trusted without its root, and mismatched key identifiers.
  */
 export class CertificateVerifier {
-  readonly #material: FreshMaterial;
+  readonly #material: ReloadingTlsMaterial;
   readonly #purpose: Purpose;
-  #known: TlsMaterial | undefined;
+  #loadedMaterial: TlsMaterial | undefined;
   #trusted: readonly Certificate[] = [];
 
   /** Of whom the files of the material trust. */
-  constructor(material: FreshMaterial, purpose: Purpose) {
+  constructor(material: ReloadingTlsMaterial, purpose: Purpose) {
     this.#material = material;
     this.#purpose = purpose;
   }
 
   /** Why nobody who is trusted vouches for the first of these; undefined: somebody does. */
-  refusalOf(shown: readonly Certificate[]): string | undefined {
-    this.#readAuthorities();
-    const refusal = chainRefusal(shown, { trusted: this.#trusted, purpose: this.#purpose, nowMs: nodeClock.unixMs() });
-    return refusal && `tls: failed to verify certificate: ${refusal}`;
+  verify(presented: readonly Certificate[]): string | undefined {
+    this.#refreshTrustedCAs();
+    const reason = verifyChain(presented, {
+      trusted: this.#trusted,
+      purpose: this.#purpose,
+      nowMs: nodeClock.unixMs(),
+    });
+    return reason && `tls: failed to verify certificate: ${reason}`;
   }
 
-  #readAuthorities(): void {
+  #refreshTrustedCAs(): void {
     const { current } = this.#material;
-    if (current === this.#known) return;
-    this.#trusted = readAuthorities(current.ca ?? defaultAuthorities());
-    this.#known = current;
+    if (current === this.#loadedMaterial) return;
+    this.#trusted = parseCAs(current.ca ?? defaultCAs());
+    this.#loadedMaterial = current;
   }
 }
 
-function defaultAuthorities(): readonly string[] {
-  trustSystemAuthorities();
+function defaultCAs(): readonly string[] {
+  trustSystemCAs();
   return getCACertificates("default");
 }
 
 /** One that cannot be read must not cost all others. */
-function readAuthorities(pems: readonly string[]): readonly Certificate[] {
+function parseCAs(pems: readonly string[]): readonly Certificate[] {
   return pems.flatMap((pem) => {
     try {
       return [readCertificate(new X509Certificate(pem))];

@@ -5,7 +5,7 @@ import { listenTarget } from "../../grpc/listen-target.ts";
 import type { SharedListener } from "../../grpc/shared-listener.ts";
 
 /** The URLs of each address: one listener serves them all, and tells by the first byte whether there is TLS. */
-export function byAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerUrl[]> {
+export function groupByAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerUrl[]> {
   return Map.groupBy(urls, (url) =>
     "host" in url && url.port !== 0 ? `${url.host}:${String(url.port)}` : url.text,
   ).values();
@@ -13,7 +13,7 @@ export function byAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerU
 
 /** Binds a listener to a listen URL. As in etcd, a stale Unix socket that a killed process left behind is replaced. */
 export async function bindUrl(listener: SharedListener, url: Parameters<typeof listenTarget>[0]): Promise<void> {
-  if ("path" in url && isSocket(url.path) && !(await isServed(url.path))) unlinkSync(url.path);
+  if ("path" in url && isSocket(url.path) && !(await hasListener(url.path))) unlinkSync(url.path);
   await listener.listen(listenTarget(url));
 }
 
@@ -22,7 +22,7 @@ function isSocket(path: string): boolean {
 }
 
 /** Whether somebody takes connections there. */
-function isServed(path: string): Promise<boolean> {
+function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path, () => {
       socket.destroy();

@@ -5,13 +5,13 @@ import { ExplainedError } from "../../base/explained-error.ts";
 import { must } from "../../base/assert.ts";
 import type { Config } from "../../config/config.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
-import { fileShares } from "../../config/file-shares.ts";
+import { computeMaxConnections } from "../../config/file-shares.ts";
 import { openFilesMax } from "../../host/open-files-max.ts";
 import { isTlsUrl, type ServerUrl } from "../../config/server-url.ts";
-import { ConnectionShare } from "../../grpc/connection-share.ts";
+import { ConnectionLimiter } from "../../grpc/connection-share.ts";
 import type { GrpcServerOptions } from "../../grpc/grpc-server-options.ts";
 import { GrpcServer } from "../../grpc/grpc-server.ts";
-import type { HttpAnswer } from "../../grpc/guarded-requests.ts";
+import type { HttpResponder } from "../../grpc/guarded-requests.ts";
 import { httpServers, type HttpServers } from "../../grpc/http-servers.ts";
 import { SharedListener, type ListenerTls, type Protocols } from "../../grpc/shared-listener.ts";
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
@@ -19,7 +19,7 @@ import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { BoundMethod } from "../../rpc/service.ts";
 import { isSecure } from "../../rpc/tls-peer.ts";
-import { bindUrl, byAddress } from "./bind-url.ts";
+import { bindUrl, groupByAddress } from "./bind-url.ts";
 import { clientAccounts } from "../client-accounts.ts";
 import { EarlyConnections } from "./early-connections.ts";
 
@@ -36,11 +36,11 @@ export function maxMessageBytes(config: Config): number {
 
 /** Plain HTTP on the client URLs. */
 export interface HttpServices {
-  readonly all: HttpAnswer;
+  readonly all: HttpResponder;
   /** What the URLs for metrics answer. */
-  readonly probes: HttpAnswer;
+  readonly probes: HttpResponder;
   /** What the URL for health answers. */
-  readonly health: HttpAnswer;
+  readonly health: HttpResponder;
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 }
 
@@ -59,12 +59,12 @@ export interface GrpcServices {
 }
 
 /** Which pages a URL has. */
-type Pages = "all" | "probes" | "health";
+type HttpRoutes = "all" | "probes" | "health";
 
 /** What a URL is for. */
-interface Served {
+interface UrlRoles {
   readonly grpc: boolean;
-  readonly http: Pages | "none";
+  readonly http: HttpRoutes | "none";
 }
 
 /**
@@ -77,7 +77,7 @@ export class ClientPort {
   readonly #config: Config;
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
-  readonly #share: ConnectionShare;
+  readonly #connectionLimit: ConnectionLimiter;
   readonly #listeners: SharedListener[] = [];
   readonly #urls: ServerUrl[] = [];
   readonly #early = new EarlyConnections();
@@ -93,8 +93,8 @@ export class ClientPort {
     this.#logger = logger;
     this.#guard = guard;
     this.accounts = clientAccounts(logger);
-    const { clientConnections } = fileShares(openFilesMax());
-    this.#share = new ConnectionShare(clientConnections, () => {
+    const { clientConnections } = computeMaxConnections(openFilesMax());
+    this.#connectionLimit = new ConnectionLimiter(clientConnections, () => {
       logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {
         limit: clientConnections,
       });
@@ -109,8 +109,8 @@ export class ClientPort {
   /** Binds all of them; rejects with the URL that cannot be had. */
   async listen(tls: ListenerTls | undefined): Promise<void> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#config;
-    const hasOwnHttp = listenClientHttpUrls.length > 0;
-    await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasOwnHttp ? "none" : "all" });
+    const hasSeparateHttpUrls = listenClientHttpUrls.length > 0;
+    await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasSeparateHttpUrls ? "none" : "all" });
     await this.#bindAll(listenClientHttpUrls, tls, { grpc: false, http: "all" });
     await this.#bindAll(listenMetricsUrls, tls, { grpc: false, http: "probes" });
   }
@@ -121,7 +121,7 @@ export class ClientPort {
   }
 
   /** Answers on the URLs for metrics, whatever the others wait for: probes and metrics are wanted most when there is no quorum. */
-  startProbes(probes: HttpAnswer): void {
+  startProbes(probes: HttpResponder): void {
     this.#probes = httpServers(this.#guard, probes, this.accounts);
     this.#earlyProbes.start();
   }
@@ -131,19 +131,19 @@ export class ClientPort {
    * gRPC client is hung up on, so that it tries another endpoint.
    */
   startHttp(http: HttpServices): void {
-    this.#makeHttp(http);
+    this.#createHttpServers(http);
     this.#early.start();
   }
 
   /** Serves both, the connections that have been waiting first. */
   start(services: ClientServices): void {
-    this.#makeHttp(services.http);
+    this.#createHttpServers(services.http);
     this.startGrpc(services);
   }
 
   /** Serves gRPC where HTTP has been started before. */
   startGrpc(services: GrpcServices): void {
-    const plain = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
+    const plainHttpHandler = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
     const { onReceived, onSent } = services;
     this.#grpc = new GrpcServer(services.methods, {
       maxReceiveBytes: maxMessageBytes(this.#config),
@@ -154,7 +154,7 @@ export class ClientPort {
       keepaliveTimeoutMs: this.#config.grpcKeepaliveTimeoutMs,
       // 0 leaves it to the library in etcd: five minutes.
       minPingIntervalMs: this.#config.grpcKeepaliveMinTimeMs || DEFAULT_MIN_PING_MS,
-      ...(plain && { onPlainRequest: plain }),
+      ...(plainHttpHandler && { onPlainRequest: plainHttpHandler }),
       guard: this.#guard,
       accounts: this.accounts,
       ...(onReceived && { onReceived }),
@@ -166,10 +166,10 @@ export class ClientPort {
     this.#early.start();
     for (const url of this.#urls) {
       this.#logger.info("ready to serve client requests", { address: url.text });
-      const kind = isTlsUrl(url)
+      const message = isTlsUrl(url)
         ? "serving client traffic securely"
         : "serving client traffic insecurely; this is strongly discouraged!";
-      this.#logger.info(kind, { traffic: "grpc+http", address: url.text });
+      this.#logger.info(message, { traffic: "grpc+http", address: url.text });
     }
   }
 
@@ -187,25 +187,25 @@ export class ClientPort {
     for (const listener of this.#listeners) listener.destroyConnections();
   }
 
-  #makeHttp({ all, probes, health, upgrade }: HttpServices): void {
+  #createHttpServers({ all, probes, health, upgrade }: HttpServices): void {
     this.#health = httpServers(this.#guard, health, this.accounts);
     this.#http = httpServers(this.#guard, all, this.accounts);
     this.#http.http1.on("upgrade", upgrade);
     if (!this.#probes) this.startProbes(probes);
   }
 
-  #serveHttp(socket: Socket, kind: Pages, version: "http1" | "http2"): void {
+  #serveHttp(socket: Socket, kind: HttpRoutes, version: "http1" | "http2"): void {
     const servers = { all: this.#http, probes: this.#probes, health: this.#health }[kind];
     if (version === "http1") servers?.http1.emit("connection", socket);
     else servers?.http2.serve(socket);
   }
 
   /** URLs with one address are one listener, which tells by the first byte whether there is TLS. */
-  async #bindAll(urls: readonly ServerUrl[], tls: ListenerTls | undefined, serves: Served): Promise<void> {
-    for (const same of byAddress(urls)) await this.#bind(same, tls, serves);
+  async #bindAll(urls: readonly ServerUrl[], tls: ListenerTls | undefined, roles: UrlRoles): Promise<void> {
+    for (const group of groupByAddress(urls)) await this.#bind(group, tls, roles);
   }
 
-  async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: Served): Promise<void> {
+  async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: UrlRoles): Promise<void> {
     const url = must(urls[0], "there is a URL to bind");
     const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
     const count = (socket: Socket): void => {
@@ -214,7 +214,7 @@ export class ClientPort {
     };
     const protocols: Protocols = {
       guard: this.#guard,
-      share: this.#share,
+      limiter: this.#connectionLimit,
       accounts: this.accounts,
       http1: (socket) => {
         count(socket);
@@ -256,7 +256,7 @@ export class ClientPort {
     else socket.destroy();
   }
 
-  #whenStarted(kind: Pages, socket: Socket, serve: () => void): void {
+  #whenStarted(kind: HttpRoutes, socket: Socket, serve: () => void): void {
     (kind === "probes" ? this.#earlyProbes : this.#early).add(socket, serve);
   }
 }

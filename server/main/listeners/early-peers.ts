@@ -14,14 +14,14 @@ const LISTEN_MS = 1200;
  */
 export async function earlyPeers(
   config: Pick<Config, "initialAdvertisePeerUrls">,
-  peerServer: Pick<PeerServer, "callers">,
+  peerServer: Pick<PeerServer, "waitingPeerUrls">,
 ): Promise<readonly string[]> {
-  await pause(nodeClock, callersMs(config));
-  return peerServer.callers();
+  await pause(nodeClock, peerDialWindowMs(config));
+  return peerServer.waitingPeerUrls();
 }
 
 /** How long after the peer port has opened each running member that misses this one has called. */
-export function callersMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
+export function peerDialWindowMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
   const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));
   return isLocal ? LOOPBACK_LISTEN_MS : LISTEN_MS;
 }

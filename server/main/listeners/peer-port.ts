@@ -3,11 +3,11 @@ import type { Socket } from "node:net";
 import { must } from "../../base/assert.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import type { Config } from "../../config/config.ts";
-import { fileShares } from "../../config/file-shares.ts";
+import { computeMaxConnections } from "../../config/file-shares.ts";
 import { isTlsUrl } from "../../config/server-url.ts";
-import { ConnectionShare } from "../../grpc/connection-share.ts";
-import { guardRequests, type HttpAnswer } from "../../grpc/guarded-requests.ts";
-import { watchDeadlines } from "../../grpc/http-servers.ts";
+import { ConnectionLimiter } from "../../grpc/connection-share.ts";
+import { guardRequests, type HttpResponder } from "../../grpc/guarded-requests.ts";
+import { enableTimeoutChecks } from "../../grpc/http-servers.ts";
 import { SharedListener, type ListenerTls } from "../../grpc/shared-listener.ts";
 import { SocketAccounts } from "../../grpc/socket-accounts.ts";
 import { nodeClock } from "../../host/node-clock.ts";
@@ -19,12 +19,12 @@ import type { Logger } from "../../ports/logger.ts";
 import { sendError } from "../../transport/http-exchange.ts";
 import { senderUrls } from "../../transport/network-identity.ts";
 import { PEER_SERVER_OPTIONS } from "../../transport/peer-http.ts";
-import { bindUrl, byAddress } from "./bind-url.ts";
+import { bindUrl, groupByAddress } from "./bind-url.ts";
 
 /** A question of members of a new cluster to each other before they are anybody: who has been born? */
 const MEMBERS_PATH = "/members";
 /** More URLs than the members of a cluster have. */
-const MAX_CALLERS = 32;
+const MAX_WAITING_PEER_URLS = 32;
 
 /**
  * Listens on the peer URLs. Like the client URLs they are bound early, and requests wait until the member knows its
@@ -35,37 +35,37 @@ export class PeerPort {
   readonly #config: Pick<Config, "listenPeerUrls">;
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
-  readonly #share: ConnectionShare;
-  readonly #strangers = new SocketAccounts(
+  readonly #connectionLimit: ConnectionLimiter;
+  readonly #handshakeAccounts = new SocketAccounts(
     new ClientMemory({ responseBudgetBytes: Infinity, maxClientBytes: MAX_PEER_HANDSHAKE_BYTES }, nodeClock),
   );
   readonly #listeners: SharedListener[] = [];
   readonly #server = createServer(PEER_SERVER_OPTIONS);
-  readonly #early: Parameters<RequestListener>[] = [];
+  readonly #earlyRequests: Parameters<RequestListener>[] = [];
 
   constructor(config: Pick<Config, "listenPeerUrls">, logger: Logger, guard: ClientGuard) {
     this.#config = config;
     this.#logger = logger;
     this.#guard = guard;
-    watchDeadlines(this.#server);
-    const { peerConnections } = fileShares(openFilesMax());
+    enableTimeoutChecks(this.#server);
+    const { peerConnections } = computeMaxConnections(openFilesMax());
     const onFull = (): void => {
-      const advice = "too many connections to the peer port; closing those that are not from known members";
-      logger.warn(advice, { limit: peerConnections });
+      const message = "too many connections to the peer port; closing those that are not from known members";
+      logger.warn(message, { limit: peerConnections });
     };
-    this.#share = new ConnectionShare(peerConnections, onFull, { prefersTrusted: true });
-    this.#server.on("request", this.#onEarly);
+    this.#connectionLimit = new ConnectionLimiter(peerConnections, onFull, { prefersTrusted: true });
+    this.#server.on("request", this.#onEarlyRequest);
   }
 
   /** Binds all of them; rejects with the URL that cannot be had. */
   async listen(tls: ListenerTls | undefined): Promise<void> {
-    for (const urls of byAddress(this.#config.listenPeerUrls)) {
+    for (const urls of groupByAddress(this.#config.listenPeerUrls)) {
       const url = must(urls[0], "there is a URL to bind");
       const listener = new SharedListener(
         {
           guard: this.#guard,
-          share: this.#share,
-          accounts: this.#strangers,
+          limiter: this.#connectionLimit,
+          accounts: this.#handshakeAccounts,
           http1: (socket) => this.#server.emit("connection", socket),
           // Peers speak HTTP/1.1 only.
           http2: (socket) => socket.destroy(),
@@ -88,30 +88,33 @@ export class PeerPort {
   }
 
   /** Serves, the requests that have been waiting first. */
-  start(answer: HttpAnswer): void {
-    const handler = guardRequests(this.#guard, answer);
-    this.#server.off("request", this.#onEarly).on("request", handler);
+  start(handleRequest: HttpResponder): void {
+    const handler = guardRequests(this.#guard, handleRequest);
+    this.#server.off("request", this.#onEarlyRequest).on("request", handler);
     // Not at once: the log starts the port while it is still being put together.
     queueMicrotask(() => {
-      for (const [request, response] of this.#early.splice(0)) handler(request, response);
+      for (const [request, response] of this.#earlyRequests.splice(0)) handler(request, response);
     });
     this.#logger.info("serving peer traffic", { address: this.#config.listenPeerUrls.map((url) => url.text) });
   }
 
   /** The peer URLs of the members whose requests wait for this one to start. */
-  callers(): readonly string[] {
-    return [...new Set(this.#early.flatMap(([request]) => senderUrls(request.headers)))].slice(0, MAX_CALLERS);
+  waitingPeerUrls(): readonly string[] {
+    return [...new Set(this.#earlyRequests.flatMap(([request]) => senderUrls(request.headers)))].slice(
+      0,
+      MAX_WAITING_PEER_URLS,
+    );
   }
 
   /** A member is on the other side: the connection is not closed to make room for another one. */
   trust(connection: Socket): void {
-    this.#share.trust(connection);
+    this.#connectionLimit.trust(connection);
   }
 
-  readonly #onEarly: RequestListener = (request, response) => {
+  readonly #onEarlyRequest: RequestListener = (request, response) => {
     if (request.url === MEMBERS_PATH)
       sendError({ request, response, path: MEMBERS_PATH }, 503, "the member has not started yet");
-    else this.#early.push([request, response]);
+    else this.#earlyRequests.push([request, response]);
   };
 
   stop(): void {

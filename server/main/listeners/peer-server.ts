@@ -5,7 +5,7 @@ import { Consensus } from "../../consensus/consensus.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
 import { memberClock, nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { LogParts, NodeWorld } from "../../node/node-options.ts";
+import type { LogComponents, NodeDependencies } from "../../node/node-options.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Log, LogStart } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -17,7 +17,7 @@ import { memberPeerHandler } from "../pod/member-endpoints.ts";
 import { PeerPort } from "./peer-port.ts";
 import { withServerName } from "./peer-server-name.ts";
 import { peerClientTls, peerServerTls, type PeerTlsSettings } from "./peer-tls.ts";
-import type { SmallAnswer } from "../pod/http-handler.ts";
+import type { SimpleHandler } from "../pod/http-handler.ts";
 
 export interface PeerServerOptions {
   readonly config: Pick<Config, "listenPeerUrls">;
@@ -45,7 +45,7 @@ export interface PeerSettings {
 export class PeerServer {
   readonly #options: PeerServerOptions;
   readonly #port: PeerPort;
-  #isServed = false;
+  #isStarted = false;
   #serving: { readonly raft: PeerHandler; readonly network: PeerNetwork } | undefined;
 
   constructor(options: PeerServerOptions) {
@@ -59,21 +59,21 @@ export class PeerServer {
   }
 
   /** The peer URLs of the members that have connected since `listen` and wait for a response. */
-  callers(): readonly string[] {
-    return this.#port.callers();
+  waitingPeerUrls(): readonly string[] {
+    return this.#port.waitingPeerUrls();
   }
 
   /** Starts to answer the operator, and peers while there is no log. Without this call, requests wait for the log. */
-  serve(answer: SmallAnswer): void {
+  serve(handler: SimpleHandler): void {
     this.#start(
-      memberPeerHandler(answer, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),
+      memberPeerHandler(handler, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),
     );
   }
 
   /** Returns the function that starts consensus for the recovered member. */
-  async prepare(settings: PeerSettings): Promise<NodeWorld["openLog"]> {
+  async prepare(settings: PeerSettings): Promise<NodeDependencies["openLog"]> {
     const logs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
-    return (start, parts) => this.#open(start, parts, settings, logs);
+    return (start, components) => this.#open(start, components, settings, logs);
   }
 
   /** Closes all peer connections. */
@@ -82,23 +82,23 @@ export class PeerServer {
   }
 
   #start(handler: PeerHandler): void {
-    this.#isServed = true;
+    this.#isStarted = true;
     this.#port.start(handler);
   }
 
-  #open(start: LogStart, parts: LogParts, settings: PeerSettings, logs: KnownLogs): Log {
+  #open(start: LogStart, components: LogComponents, settings: PeerSettings, logs: KnownLogs): Log {
     const { logger, metrics, onFatal: onFailure } = this.#options;
     const clock = memberClock;
     const tls = withServerName(peerClientTls(this.#options.tls, logger), settings.serverName);
     return new Consensus({
       ...start,
-      ...parts,
+      ...components,
       clock,
       logger,
       onFailure,
       random: cryptoRandom,
       connect: (handlers, peers) => {
-        const identity = { ...start, log: hexId(start.log) };
+        const identity = { ...start, logId: hexId(start.logId) };
         const network = new PeerNetwork({
           ...identity,
           ...settings,
@@ -111,12 +111,12 @@ export class PeerServer {
           security: this.#options.tls.security,
           metrics,
         });
-        const onMember = (connection: Socket): void => {
+        const onMemberConnection = (connection: Socket): void => {
           this.#port.trust(connection);
         };
-        const raft = peerHttpHandler({ handlers, network, clock: nodeClock, logger, onMember });
+        const raft = peerHttpHandler({ handlers, network, clock: nodeClock, logger, onMemberConnection });
         this.#serving = { raft, network };
-        if (!this.#isServed) this.#start(raft);
+        if (!this.#isStarted) this.#start(raft);
         return network;
       },
     });

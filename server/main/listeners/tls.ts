@@ -16,11 +16,11 @@ export interface MemberTls {
  * Sets up TLS for the client and peer ports, from the configured files or with generated self-signed certificates.
  * Rejects with an error that names the unusable file.
  */
-export async function tlsOf(config: Config, logger: Logger): Promise<MemberTls> {
-  const client = await filesOf(config, "client", config.clientTls, config.listenClientUrls, logger);
-  const peer = await filesOf(config, "peer", config.peerTls, config.listenPeerUrls, logger);
-  const metrics = [...config.listenMetricsUrls, ...config.listenClientHttpUrls];
-  if (!client && [...config.listenClientUrls, ...metrics].some(isTlsUrl)) {
+export async function setUpTls(config: Config, logger: Logger): Promise<MemberTls> {
+  const client = await resolveTlsFiles(config, "client", config.clientTls, config.listenClientUrls, logger);
+  const peer = await resolveTlsFiles(config, "peer", config.peerTls, config.listenPeerUrls, logger);
+  const httpUrls = [...config.listenMetricsUrls, ...config.listenClientHttpUrls];
+  if (!client && [...config.listenClientUrls, ...httpUrls].some(isTlsUrl)) {
     throw new Error(
       "cannot listen on a secure client URL: client TLS key/cert (--cert-file, --key-file) must be provided",
     );
@@ -32,11 +32,11 @@ export async function tlsOf(config: Config, logger: Logger): Promise<MemberTls> 
   }
   return {
     clientServer: client && new ServerTls(client, logger),
-    peer: { files: peer, isVerified: !config.peerTls.autoTls, security: "as-urls-say" },
+    peer: { files: peer, isVerified: !config.peerTls.autoTls, security: "by-url-scheme" },
   };
 }
 
-async function filesOf(
+async function resolveTlsFiles(
   config: Config,
   port: "client" | "peer",
   tls: TlsConfig,
@@ -47,12 +47,12 @@ async function filesOf(
   if (!tls.autoTls) return undefined;
   // What makes certificates takes 25 MB and a fifth of a second.
   const { selfSigned } = await import("../../host/x509/self-signed.ts");
-  const made = await selfSigned({
+  const generated = await selfSigned({
     folder: join(config.dataDir, "fixtures", port),
     hosts: urls.flatMap((url) => ("host" in url ? [url.host] : [])),
     validityYears: config.selfSignedCertValidityYears,
     clock: nodeClock,
     logger,
   });
-  return { ...tls, ...made };
+  return { ...tls, ...generated };
 }

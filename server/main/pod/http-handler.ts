@@ -3,54 +3,54 @@ import type { PeerHandler } from "../../transport/peer-http.ts";
 import { after } from "../../timers/after.ts";
 
 /** The longest body that is read, and how long its sender may take to send it. */
-export const MAX_SMALL_BYTES = 64 * 1024;
+export const MAX_BODY_BYTES = 64 * 1024;
 const BODY_TIMEOUT_MS = 10_000;
 /** Beyond this the connection is cut. */
 const MAX_READ_BYTES = 1024 * 1024;
 
 /** An HTTP request as plain data. */
-export interface SmallRequest {
+export interface SimpleRequest {
   readonly method: string;
   readonly path: string;
   /** Undefined if it was longer than `MAX_SMALL_BYTES`. */
   readonly body: string | undefined;
 }
 
-export interface SmallResponse {
+export interface SimpleResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
-export type SmallAnswer = (request: SmallRequest) => Promise<SmallResponse>;
+export type SimpleHandler = (request: SimpleRequest) => Promise<SimpleResponse>;
 
 /**
  * Adapts a function from request to response into an HTTP handler, for endpoints with small bodies. It reads the body
  * only on the paths that `wantsBody` selects.
  */
-export function httpHandler(answer: SmallAnswer, wantsBody: (path: string) => boolean): PeerHandler {
+export function httpHandler(handler: SimpleHandler, needsBody: (path: string) => boolean): PeerHandler {
   return async (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
-    const read = wantsBody(path) ? await readSmall(request) : { body: "" };
-    if (read) send(request, response, await answer({ method: request.method ?? "", path, ...read }));
+    const content = needsBody(path) ? await readBody(request) : { body: "" };
+    if (content) send(request, response, await handler({ method: request.method ?? "", path, ...content }));
   };
 }
 
-function send(request: IncomingMessage, response: ServerResponse, { status, headers, body }: SmallResponse): void {
+function send(request: IncomingMessage, response: ServerResponse, { status, headers, body }: SimpleResponse): void {
   // What is left of the body is not worth reading.
   if (!request.complete) response.setHeader("Connection", "close");
   response.writeHead(status, { ...headers, "Content-Length": Buffer.byteLength(body) }).end(body);
 }
 
 /** The body, if it is short and comes soon; undefined if nobody waits for an answer any more. */
-async function readSmall(request: IncomingMessage): Promise<Pick<SmallRequest, "body"> | undefined> {
+async function readBody(request: IncomingMessage): Promise<Pick<SimpleRequest, "body"> | undefined> {
   const timer = after(BODY_TIMEOUT_MS, () => request.socket.destroy());
   const chunks: Buffer[] = [];
   let length = 0;
   try {
     for await (const chunk of request as AsyncIterable<Buffer>) {
       length += chunk.length;
-      if (length <= MAX_SMALL_BYTES) chunks.push(chunk);
+      if (length <= MAX_BODY_BYTES) chunks.push(chunk);
       // A little too much is read to its end, for a sender that is cut off does not read why.
       else if (length > MAX_READ_BYTES) request.socket.destroy();
     }
@@ -59,5 +59,5 @@ async function readSmall(request: IncomingMessage): Promise<Pick<SmallRequest, "
   } finally {
     timer.cancel();
   }
-  return { body: length <= MAX_SMALL_BYTES ? Buffer.concat(chunks).toString("utf8") : undefined };
+  return { body: length <= MAX_BODY_BYTES ? Buffer.concat(chunks).toString("utf8") : undefined };
 }

@@ -2,13 +2,13 @@ import { KVORUM_VERSION } from "../../base/versions.ts";
 import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "../../volume/permit.ts";
 import type { PeerHandler } from "../../transport/peer-http.ts";
 import { versionJson } from "../../transport/peer-json.ts";
-import type { IdentityAnswer } from "./phase.ts";
+import type { IdentityResponse } from "./phase.ts";
 import {
-  MAX_SMALL_BYTES,
+  MAX_BODY_BYTES,
   httpHandler,
-  type SmallAnswer,
-  type SmallRequest,
-  type SmallResponse,
+  type SimpleHandler,
+  type SimpleRequest,
+  type SimpleResponse,
 } from "./http-handler.ts";
 
 const IDENTITY_PATH = "/kvorum/v1/identity";
@@ -19,7 +19,7 @@ const PERMIT_PATH = "/kvorum/v1/permit";
  * identity, and the other accepts a permit to start.
  */
 export interface MemberEndpoints {
-  readonly identity: () => IdentityAnswer;
+  readonly identity: () => IdentityResponse;
   readonly etcdVersion: string;
   /** Whether the operator has signed it. */
   readonly isSigned: (permit: SignedPermit) => boolean;
@@ -28,23 +28,23 @@ export interface MemberEndpoints {
 }
 
 /** Serves the operator's two endpoints always, and the peers, by etcd's protocol, while a member runs. */
-export function memberPeerHandler(answer: SmallAnswer, raft: () => PeerHandler | undefined): PeerHandler {
-  const small = httpHandler(answer, (path) => path === PERMIT_PATH);
+export function memberPeerHandler(handler: SimpleHandler, raft: () => PeerHandler | undefined): PeerHandler {
+  const fallback = httpHandler(handler, (path) => path === PERMIT_PATH);
   return (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
-    const isOperators = path === IDENTITY_PATH || path === PERMIT_PATH;
-    return ((!isOperators && raft()) || small)(request, response);
+    const isOperatorPath = path === IDENTITY_PATH || path === PERMIT_PATH;
+    return ((!isOperatorPath && raft()) || fallback)(request, response);
   };
 }
 
 /** The operator's endpoints, and what peers are told while no member runs. */
-export function memberAnswer(endpoints: MemberEndpoints): SmallAnswer {
+export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler {
   return async (request) => {
     switch (request.path) {
       case IDENTITY_PATH:
-        return refusalOfMethod(request, "GET") ?? json(200, endpoints.identity());
+        return checkMethod(request, "GET") ?? json(200, endpoints.identity());
       case PERMIT_PATH:
-        return refusalOfMethod(request, "POST") ?? takePermit(endpoints, request);
+        return checkMethod(request, "POST") ?? handlePermit(endpoints, request);
       case "/version":
         // The others ask before they use a joint configuration, also for a member that they have just added.
         return jsonText(
@@ -66,18 +66,18 @@ export function memberAnswer(endpoints: MemberEndpoints): SmallAnswer {
   };
 }
 
-async function takePermit({ isSigned, offer }: MemberEndpoints, { body }: SmallRequest): Promise<SmallResponse> {
-  if (body === undefined) return refuse(413, `a permit must not exceed ${String(MAX_SMALL_BYTES)} bytes`);
+async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: SimpleRequest): Promise<SimpleResponse> {
+  if (body === undefined) return errorResponse(413, `a permit must not exceed ${String(MAX_BODY_BYTES)} bytes`);
   const permit = readPermit(body, isSigned);
-  if ("refusal" in permit) return refuse(permit.status, permit.refusal);
+  if ("refusal" in permit) return errorResponse(permit.status, permit.refusal);
   const refusal = await offer(permit.permit);
-  return refusal === undefined ? json(200, {}) : refuse(409, refusal);
+  return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
 }
 
-type ReadPermit = { readonly permit: Permit } | { readonly status: 400 | 403; readonly refusal: string };
+type PermitParseResult = { readonly permit: Permit } | { readonly status: 400 | 403; readonly refusal: string };
 
 /** Nothing in a permit is looked at before its signature. */
-function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): ReadPermit {
+function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): PermitParseResult {
   try {
     const signed = parseSignedPermit(body);
     if (!isSigned(signed)) {
@@ -93,20 +93,20 @@ function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): ReadPe
   }
 }
 
-function refusalOfMethod({ method }: SmallRequest, wanted: string): SmallResponse | undefined {
-  if (method === wanted) return undefined;
-  const refusal = refuse(405, `method ${method} is not allowed: use ${wanted}`);
-  return { ...refusal, headers: { ...refusal.headers, Allow: wanted } };
+function checkMethod({ method }: SimpleRequest, allowed: string): SimpleResponse | undefined {
+  if (method === allowed) return undefined;
+  const response = errorResponse(405, `method ${method} is not allowed: use ${allowed}`);
+  return { ...response, headers: { ...response.headers, Allow: allowed } };
 }
 
-function refuse(status: number, error: string): SmallResponse {
+function errorResponse(status: number, error: string): SimpleResponse {
   return json(status, { error });
 }
 
-function json(status: number, body: object): SmallResponse {
+function json(status: number, body: object): SimpleResponse {
   return jsonText(status, `${JSON.stringify(body)}\n`);
 }
 
-function jsonText(status: number, body: string): SmallResponse {
+function jsonText(status: number, body: string): SimpleResponse {
   return { status, headers: { "Content-Type": "application/json" }, body };
 }

@@ -8,12 +8,16 @@ import type { Phase } from "./phase.ts";
  * long as the process responds, because a restart would not bring a permit or a quorum sooner. The readiness check
  * passes once the member serves clients.
  */
-export function memberHttpSources(standing: () => Phase, metrics: ScrapableMetrics, etcdVersion: string): HttpSources {
+export function memberHttpSources(
+  currentPhase: () => Phase,
+  metrics: ScrapableMetrics,
+  etcdVersion: string,
+): HttpSources {
   const sources = (): HttpSources => {
-    const now = standing();
-    return now.kind === "running"
-      ? nodeHttpSources(now.node, metrics)
-      : waitingSources(now.message, metrics, etcdVersion);
+    const phase = currentPhase();
+    return phase.kind === "running"
+      ? nodeHttpSources(phase.node, metrics)
+      : waitingSources(phase.message, metrics, etcdVersion);
   };
   return {
     version: () => sources().version(),

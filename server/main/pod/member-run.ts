@@ -12,11 +12,17 @@ import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../volume/owner-file.ts";
 import { pause } from "../../ports/pause.ts";
 import { isSamePermit, type Permit } from "../../volume/permit.ts";
-import { refusalOfPermit, type PermitTaker } from "../../volume/permit-refusal.ts";
-import { isSameMember, memberOf } from "../../volume/permitted-member.ts";
+import { validatePermit, type PermitRecipient } from "../../volume/permit-refusal.ts";
+import { isSameMember, ownerMember } from "../../volume/permitted-member.ts";
 import { discardReplaced, finishReplacement, replaceData } from "../../volume/replacement.ts";
 import { discardData, readVolume, writeOwnerFile } from "../../volume/volume-files.ts";
-import { adoptableOwner, isPrepared, judgeVolume, type VolumeContents, type VolumeState } from "../../volume/volume.ts";
+import {
+  adoptableOwner,
+  hasPreparedRestore,
+  decideVolumeAction,
+  type VolumeContents,
+  type VolumeState,
+} from "../../volume/volume.ts";
 import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
 import type { DiskLock } from "../../ports/disk.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
@@ -33,7 +39,7 @@ import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
 import { lockFolder, startMember, type MemberOptions } from "../start-member.ts";
 
 /** A start that fails because of what the others say, or do not say, is tried again so often, and for so long. */
-const RETRY_EVERY_MS = 1000;
+const RETRY_INTERVAL_MS = 1000;
 const GRANTED_RETRY_MS = 30_000;
 /** The same where the log is there but empty: it cannot go on alone, and nothing is lost if it gives up. */
 const STARTED_RETRY_MS = 300_000;
@@ -41,7 +47,7 @@ const STARTED_RETRY_MS = 300_000;
 const STOP_GRACE_MS = 7000;
 const REMOVED_GRACE_MS = 1000;
 /** A member that has found no leader for so long says what it has, as one does that lost its quorum while it ran. */
-const LONELY_MS = 10_000;
+const LEADERLESS_TIMEOUT_MS = 10_000;
 /** A starting member that needs more snapshots than this is in a loop, which does not count as progress. */
 const MAX_CATCH_UP_SNAPSHOTS = 5;
 
@@ -49,7 +55,7 @@ const MAX_CATCH_UP_SNAPSHOTS = 5;
 export type MemberStep = "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
 
 export interface MemberRunOptions {
-  readonly taker: PermitTaker;
+  readonly recipient: PermitRecipient;
   readonly config: Config;
   readonly auth: ServiceAuth;
   readonly logger: Logger;
@@ -74,7 +80,7 @@ export class MemberRun {
   readonly #folder: DataFolder;
   readonly #lock: DiskLock;
   #contents: VolumeContents;
-  #standing: Phase;
+  #phase: Phase;
   #node: Node | undefined;
   #isStopping = false;
 
@@ -83,7 +89,7 @@ export class MemberRun {
     this.#folder = folder;
     this.#lock = lock;
     this.#contents = contents;
-    this.#standing = standingIn(options.taker, contents);
+    this.#phase = phaseForVolume(options.recipient, contents);
   }
 
   /** Takes the volume and looks at it; nothing starts yet. Rejects if another process has it. */
@@ -96,48 +102,48 @@ export class MemberRun {
     return new MemberRun(options, folder, lock, await readVolume(nodeDisk, folder));
   }
 
-  get standing(): Phase {
-    return this.#standing;
+  get phase(): Phase {
+    return this.#phase;
   }
 
   /** A number that grows while a starting member or a learner receives or loads a snapshot, or applies entries. */
   get progress(): number | undefined {
-    if (!this.#node || (this.#standing.kind !== "starting" && !this.#node.isLearner)) return undefined;
-    const { snapshots, bytes } = this.#node.tallies.catchUp;
+    if (!this.#node || (this.#phase.kind !== "starting" && !this.#node.isLearner)) return undefined;
+    const { snapshots, bytes } = this.#node.stats.catchUp;
     return snapshots > MAX_CATCH_UP_SNAPSHOTS ? undefined : bytes + this.#node.raftStatus.appliedIndex;
   }
 
   /** Starts if the volume is enough for that. Rejects if the process has to end. */
   async begin(): Promise<void> {
-    const standing = this.#standing;
-    if (standing.kind === "starting") return this.#begin(standing.owner);
-    if (standing.kind === "waiting") this.#tellWaiting(standing);
+    const phase = this.#phase;
+    if (phase.kind === "starting") return this.#startWithRetries(phase.owner);
+    if (phase.kind === "waiting") this.#logWaiting(phase);
   }
 
   /** Starts with a permit. Resolves once the owner file says so; with the reason, if the permit is not taken. */
   async offer(permit: Permit): Promise<string | undefined> {
-    const { taker, config, onFatal } = this.#options;
-    const standing = this.#standing;
-    if (standing.kind === "waiting" && isClosed(standing.volume, permit)) return standing.message;
-    const refusal = refusalOfPermit(permit, taker, this.#contents, nodeClock.unixMs());
+    const { recipient, config, onFatal } = this.#options;
+    const phase = this.#phase;
+    if (phase.kind === "waiting" && rejectsPermit(phase.volume, permit)) return phase.message;
+    const refusal = validatePermit(permit, recipient, this.#contents, nodeClock.unixMs());
     if (refusal !== undefined) return refusal;
-    if (standing.kind !== "waiting") {
+    if (phase.kind !== "waiting") {
       // Whoever did not hear the answer may ask again.
-      const isSame = standing.kind === "starting" && isSamePermit(permit, standing.owner.permit);
-      return isSame
+      const isRepeated = phase.kind === "starting" && isSamePermit(permit, phase.owner.permit);
+      return isRepeated
         ? undefined
         : "the member is starting with another permit; retry once it is running or waiting again";
     }
-    const owner = this.#ownerWith(permit);
+    const owner = this.#ownerFileForPermit(permit);
     const startConfig = memberStartConfig(config, owner);
     if (!startConfig.ok) return `the permit's initialCluster is invalid: ${startConfig.reason}`;
     // At once, so that no second permit is taken while this one is written down.
-    this.#standing = { kind: "starting", owner, message: `starting with a ${permit.mode} permit` };
+    this.#phase = { kind: "starting", owner, message: `starting with a ${permit.mode} permit` };
     this.#options.onStep("permit-accepted");
-    if (isPrepared(taker, this.#contents)) await this.#replaceData();
-    await this.#own(owner);
+    if (hasPreparedRestore(recipient, this.#contents)) await this.#replaceData();
+    await this.#writeOwner(owner);
     this.#options.onStep("granted");
-    this.#standing = standingIn(taker, this.#contents);
+    this.#phase = phaseForVolume(recipient, this.#contents);
     this.begin().catch(onFatal);
     return undefined;
   }
@@ -156,15 +162,15 @@ export class MemberRun {
   }
 
   /** Whoever ran here before must not be forgotten while it is not sure that somebody else will. */
-  #ownerWith(permit: Permit): OwnerFile {
-    const { taker } = this.#options;
+  #ownerFileForPermit(permit: Permit): OwnerFile {
+    const { recipient } = this.#options;
     const { owner } = this.#contents;
     if (permit.mode === "Adopt") {
-      const left = adoptableOwner(taker, this.#contents);
-      assert(left, "an Adopt permit is refused where nothing was left");
-      return { ...left, permit: { ...left.permit, clusterUid: permit.clusterUid } };
+      const previousOwner = adoptableOwner(recipient, this.#contents);
+      assert(previousOwner, "an Adopt permit is refused where nothing was left");
+      return { ...previousOwner, permit: { ...previousOwner.permit, clusterUid: permit.clusterUid } };
     }
-    const isReplaced = isPrepared(taker, this.#contents);
+    const isReplaced = hasPreparedRestore(recipient, this.#contents);
     if (owner.kind !== "present" || isReplaced) return { state: "granted", permit };
     const { content } = owner;
     return { state: "granted", permit, before: content.state === "started" ? content.member : content.before };
@@ -180,7 +186,7 @@ export class MemberRun {
     this.#options.onStep("replaced");
   }
 
-  async #own(owner: OwnerFile): Promise<void> {
+  async #writeOwner(owner: OwnerFile): Promise<void> {
     await writeOwnerFile(nodeDisk, this.#folder, owner);
     this.#contents = { ...this.#contents, owner: { kind: "present", content: owner } };
     const { mode, podUid, issuedAt } = owner.permit;
@@ -193,22 +199,22 @@ export class MemberRun {
   }
 
   /** Starts, again and again as long as that may help. */
-  async #begin(owner: OwnerFile): Promise<void> {
+  async #startWithRetries(owner: OwnerFile): Promise<void> {
     const retryMs = owner.state === "started" ? STARTED_RETRY_MS : GRANTED_RETRY_MS;
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
-    this.#standing = { kind: "starting", owner, message: "the member is starting" };
+    this.#phase = { kind: "starting", owner, message: "the member is starting" };
     for (;;) {
-      const outcome = await this.#attempt(owner);
+      const outcome = await this.#tryStart(owner);
       if (!(outcome instanceof BootstrapError)) return this.#serve(outcome);
       this.#options.logger.warn("failed to start the member", { error: outcome.message });
-      const isOver = outcome instanceof WrongMemberError || nodeClock.monotonicMs() >= deadlineMs;
-      if (isOver) return this.#giveUp(owner, outcome);
-      this.#standing = { kind: "starting", owner, message: outcome.message };
-      await pause(nodeClock, RETRY_EVERY_MS);
+      const shouldGiveUp = outcome instanceof WrongMemberError || nodeClock.monotonicMs() >= deadlineMs;
+      if (shouldGiveUp) return this.#giveUp(owner, outcome);
+      this.#phase = { kind: "starting", owner, message: outcome.message };
+      await pause(nodeClock, RETRY_INTERVAL_MS);
     }
   }
 
-  async #attempt(owner: OwnerFile): Promise<Node | BootstrapError> {
+  async #tryStart(owner: OwnerFile): Promise<Node | BootstrapError> {
     if (owner.state === "granted" && owner.permit.mode !== "Restore") {
       await discardData(nodeDisk, this.#folder);
       this.#contents = { ...this.#contents, restored: { kind: "absent" }, data: "none" };
@@ -233,20 +239,20 @@ export class MemberRun {
       peerTls,
       onFatal,
       supervision: {
-        joinsAs: memberOf(owner),
+        joinsAs: ownerMember(owner),
         // It is this process that holds it, for longer than any start.
         lock: async () => ({ release: async () => undefined }),
-        beforeTakingPart: (member) => this.#beforeTakingPart(owner, member),
+        beforeParticipating: (member) => this.#beforeParticipating(owner, member),
         onRemoved: () => {
-          this.#leave().catch(onFatal);
+          this.#handleRemoval().catch(onFatal);
         },
       },
     };
   }
 
   /** The log is on disk. Once the file says "started", whoever finds the volume without a log knows that one was lost. */
-  async #beforeTakingPart(owner: OwnerFile, member: MemberIdentity): Promise<void> {
-    const expected = memberOf(owner);
+  async #beforeParticipating(owner: OwnerFile, member: MemberIdentity): Promise<void> {
+    const expected = ownerMember(owner);
     if (!isSameMember(member, expected)) {
       throw new WrongMemberError(
         `the WAL in the volume belongs to member ${hexId(member.selfId)} of cluster ` +
@@ -259,18 +265,18 @@ export class MemberRun {
     if (owner.state === "granted") {
       this.#options.onStep("log-written");
       started = { state: "started", permit: owner.permit, member } satisfies StartedOwner;
-      await this.#own(started);
+      await this.#writeOwner(started);
       this.#options.onStep("started");
     }
-    this.#standing = { kind: "starting", owner: started, message: "waiting for the cluster to register this member" };
+    this.#phase = { kind: "starting", owner: started, message: "waiting for the cluster to register this member" };
   }
 
   /** Serves clients as soon as the cluster knows this member. */
   async #serve(node: Node): Promise<void> {
     const { config, logger, auth, clientPort, clientHttp, metrics, tracer, guard } = this.#options;
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
-    await this.#publishedOrLonely(node);
-    if (this.#isStopping || this.#standing.kind !== "starting") return;
+    await this.#waitUntilPublishedOrLeaderless(node);
+    if (this.#isStopping || this.#phase.kind !== "starting") return;
     registerNodeMetrics(node, metrics, nodeIdentity(config));
     const methods = nodeMethods(node, config, auth, tracer);
     const observers = callObservers(methods, metrics, { config, logger });
@@ -282,7 +288,7 @@ export class MemberRun {
       ...observers,
     });
     clientPort.startGrpc({ methods, ...observers });
-    this.#standing = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
+    this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
     // What it has taken the place of may be needed until then.
     await node.published;
     if (this.#isStopping) return;
@@ -295,30 +301,34 @@ export class MemberRun {
    * Until the cluster knows the member its clients find nobody, and try another one. But if nobody leads, the others may be
    * gone for good: then it can be asked what it has, and for a snapshot.
    */
-  async #publishedOrLonely(node: Node): Promise<void> {
+  async #waitUntilPublishedOrLeaderless(node: Node): Promise<void> {
     const published = node.published.then(() => true);
-    let lonelyMs = 0;
-    while (!this.#isStopping && lonelyMs < LONELY_MS) {
-      const tick = pause(nodeClock, RETRY_EVERY_MS).then(() => false);
+    let leaderlessMs = 0;
+    while (!this.#isStopping && leaderlessMs < LEADERLESS_TIMEOUT_MS) {
+      const tick = pause(nodeClock, RETRY_INTERVAL_MS).then(() => false);
       if (await Promise.race([published, tick])) return;
       // Whoever still receives the members' data has nothing to say yet.
       const self = node.machine.membership.member(node.selfId);
-      const isLonely = node.leadership.leader === NO_NODE && self?.isLearner === false;
-      lonelyMs = isLonely ? lonelyMs + RETRY_EVERY_MS : 0;
+      const isLeaderless = node.leadership.leader === NO_NODE && self?.isLearner === false;
+      leaderlessMs = isLeaderless ? leaderlessMs + RETRY_INTERVAL_MS : 0;
     }
   }
 
   #giveUp(owner: OwnerFile, failure: BootstrapError): void {
     const { message } = failure;
     if (owner.state === "granted") {
-      const waits = `waiting for a new permit, because the member failed to start with its ${owner.permit.mode} permit`;
-      this.#wait("Granted", `${waits}: ${message}`, memberOf(owner));
+      const reason = `waiting for a new permit, because the member failed to start with its ${owner.permit.mode} permit`;
+      this.#enterWaiting("Granted", `${reason}: ${message}`, ownerMember(owner));
     } else if (failure instanceof WrongMemberError) {
-      this.#wait("Foreign", `${message}; the volume is left untouched`, owner.member);
+      this.#enterWaiting("Foreign", `${message}; the volume is left untouched`, owner.member);
     } else {
       // There is a log, but nothing has ever been written into it.
       this.#contents = { ...this.#contents, data: "partial" };
-      this.#wait("Lost", `the WAL is empty, and the member cannot rejoin the cluster: ${message}`, owner.member);
+      this.#enterWaiting(
+        "Lost",
+        `the WAL is empty, and the member cannot rejoin the cluster: ${message}`,
+        owner.member,
+      );
     }
   }
 
@@ -326,13 +336,13 @@ export class MemberRun {
    * The cluster has removed this member. The pod stays, alive and not ready, and says why: if the process ended, it would
    * be started again and again with data that nobody wants, and could not tell the operator so.
    */
-  async #leave(): Promise<void> {
+  async #handleRemoval(): Promise<void> {
     if (this.#isStopping) return;
     const node = this.#node;
     assert(node, "a member that is removed has been started");
     const member = { selfId: node.selfId, clusterId: node.clusterId };
     this.#node = undefined;
-    this.#wait(
+    this.#enterWaiting(
       "Owned",
       `member ${hexId(member.selfId)} was removed from the cluster: delete its PersistentVolumeClaim, then the pod`,
       member,
@@ -342,27 +352,27 @@ export class MemberRun {
     await node.stop();
   }
 
-  #wait(volume: VolumeState, message: string, member: MemberIdentity | undefined): void {
-    const standing = { kind: "waiting", volume, message, member } as const;
-    this.#standing = standing;
-    this.#tellWaiting(standing);
+  #enterWaiting(volume: VolumeState, message: string, member: MemberIdentity | undefined): void {
+    const phase = { kind: "waiting", volume, message, member } as const;
+    this.#phase = phase;
+    this.#logWaiting(phase);
   }
 
-  #tellWaiting({ volume, message }: { readonly volume: VolumeState; readonly message: string }): void {
+  #logWaiting({ volume, message }: { readonly volume: VolumeState; readonly message: string }): void {
     this.#options.logger.info("the member is waiting", { volume, reason: message });
   }
 }
 
 /** A volume that no permit opens, but for one: that of another EtcdCluster may be adopted. */
-function isClosed(volume: VolumeState, { mode }: Permit): boolean {
+function rejectsPermit(volume: VolumeState, { mode }: Permit): boolean {
   return volume === "Owned" || (volume === "Foreign" && mode !== "Adopt");
 }
 
-function standingIn(taker: PermitTaker, contents: VolumeContents): Phase {
-  const verdict = judgeVolume(taker, contents);
+function phaseForVolume(recipient: PermitRecipient, contents: VolumeContents): Phase {
+  const verdict = decideVolumeAction(recipient, contents);
   if (verdict.kind !== "wait") return { kind: "starting", owner: verdict.owner, message: "the member is starting" };
   const { owner } = contents;
-  const member = owner.kind === "present" ? memberOf(owner.content) : undefined;
-  const formerClusterUid = adoptableOwner(taker, contents)?.permit.clusterUid;
+  const member = owner.kind === "present" ? ownerMember(owner.content) : undefined;
+  const formerClusterUid = adoptableOwner(recipient, contents)?.permit.clusterUid;
   return { kind: "waiting", volume: verdict.volume, message: verdict.message, member, formerClusterUid };
 }

@@ -10,7 +10,7 @@ import type { Permit } from "../../volume/permit.ts";
  * bootstraps a cluster. Any other start that finds no log either joins as the member that it was, or fails.
  */
 export function memberStartConfig(config: Config, { state, permit }: OwnerFile): Parsed<Config> {
-  const initialCluster = initialClusterOf(permit);
+  const initialCluster = parsePermitCluster(permit);
   if (!initialCluster.ok) return initialCluster;
   return accepted({
     ...config,
@@ -20,7 +20,7 @@ export function memberStartConfig(config: Config, { state, permit }: OwnerFile):
   });
 }
 
-function initialClusterOf({ initialCluster }: Permit): Parsed<readonly InitialMember[]> {
+function parsePermitCluster({ initialCluster }: Permit): Parsed<readonly InitialMember[]> {
   const members: InitialMember[] = [];
   for (const { name, peerUrls } of initialCluster) {
     const urls = parseServerUrls(peerUrls.join(","));

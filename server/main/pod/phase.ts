@@ -2,7 +2,7 @@ import { hexId } from "../../base/ids.ts";
 import type { MemberIdentity } from "../../volume/bootstrap.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile } from "../../volume/owner-file.ts";
-import { memberOf } from "../../volume/permitted-member.ts";
+import { ownerMember } from "../../volume/permitted-member.ts";
 import type { Pod, VolumeState } from "../../volume/volume.ts";
 import type { SpaceReport } from "./space-report.ts";
 
@@ -22,7 +22,7 @@ export type Phase =
   | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
 
 /** What GET /kvorum/v1/identity answers; ids are lower-case hex. */
-export interface IdentityAnswer extends Pod {
+export interface IdentityResponse extends Pod {
   readonly phase: "Waiting" | "Starting" | "Running";
   readonly volume: VolumeState;
   readonly memberId?: string;
@@ -38,31 +38,31 @@ export interface IdentityAnswer extends Pod {
 }
 
 /** Who this pod is, whose its volume is, and what it waits for. */
-export function identityAnswer({ podName, podUid, clusterUid }: Pod, standing: Phase): IdentityAnswer {
+export function identityResponse({ podName, podUid, clusterUid }: Pod, phase: Phase): IdentityResponse {
   const pod = { podName, podUid, clusterUid };
-  switch (standing.kind) {
+  switch (phase.kind) {
     case "waiting":
       return {
         ...pod,
         phase: "Waiting",
-        volume: standing.volume,
-        ...idsOf(standing.member),
-        ...(standing.formerClusterUid !== undefined && { formerClusterUid: standing.formerClusterUid }),
-        message: standing.message,
+        volume: phase.volume,
+        ...idFields(phase.member),
+        ...(phase.formerClusterUid !== undefined && { formerClusterUid: phase.formerClusterUid }),
+        message: phase.message,
       };
     case "starting":
       return {
         ...pod,
         phase: "Starting",
-        volume: standing.owner.state === "started" ? "Owned" : "Granted",
-        ...idsOf(memberOf(standing.owner)),
-        message: standing.message,
+        volume: phase.owner.state === "started" ? "Owned" : "Granted",
+        ...idFields(ownerMember(phase.owner)),
+        message: phase.message,
       };
     case "running":
-      return { ...pod, phase: "Running", volume: "Owned", ...idsOf(standing.member) };
+      return { ...pod, phase: "Running", volume: "Owned", ...idFields(phase.member) };
   }
 }
 
-function idsOf(member: MemberIdentity | undefined): Pick<IdentityAnswer, "memberId" | "etcdClusterId"> {
+function idFields(member: MemberIdentity | undefined): Pick<IdentityResponse, "memberId" | "etcdClusterId"> {
   return member ? { memberId: hexId(member.selfId), etcdClusterId: hexId(member.clusterId) } : {};
 }

@@ -18,7 +18,7 @@ export interface SpaceReport {
 
 /** Reports how a running member uses its space. */
 export function spaceReport(node: Node, volumeFreeBytes: number | undefined): SpaceReport {
-  const { machine, tallies } = node;
+  const { machine, stats } = node;
   const { sizes, mvcc, lessor, indexMemory } = machine;
   return {
     keys: mvcc.keyCount,
@@ -26,7 +26,7 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
     indexBytes: indexMemory.bytes,
     indexLimitBytes: indexMemory.limitBytes,
     isMemoryFull: indexMemory.hasCausedAlarm || indexMemory.isFull,
-    isDefragmenting: tallies.disk.defragsRunning > 0,
+    isDefragmenting: stats.disk.defragsRunning > 0,
     hasDefragmentationFailed: node.hasDefragmentationFailed,
     volumeFreeBytes,
   };

@@ -8,7 +8,7 @@ import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 
 /** How long a peer may take to say what became of an entry, and how long it is left alone after that. */
-const ASK_TIMEOUT_MS = 1000;
+const PEER_TIMEOUT_MS = 1000;
 const RETRY_MS = 100;
 
 /** This member has made another state of the log than the others have: it must not go on. */
@@ -35,8 +35,8 @@ export interface ApplyFailureCheckOptions {
 export class ApplyFailureCheck {
   readonly #options: ApplyFailureCheckOptions;
   /** The entry at which this member stands still. */
-  #failing: Index | undefined;
-  readonly #doubted = new Set<Index>();
+  #failingIndex: Index | undefined;
+  readonly #disputedIndexes = new Set<Index>();
   #isStopped = false;
 
   constructor(options: ApplyFailureCheckOptions) {
@@ -44,29 +44,29 @@ export class ApplyFailureCheck {
   }
 
   /** What became of an entry here. A peer that asks has failed at it: if this member has not, one of them is wrong. */
-  answer(index: Index): EntryOutcome {
+  reportOutcome(index: Index): EntryOutcome {
     const { consistentIndex, failedEntries } = this.#options.replica.machine;
-    if (this.#failing === index || failedEntries.list.includes(index)) return "failed";
+    if (this.#failingIndex === index || failedEntries.list.includes(index)) return "failed";
     if (index > consistentIndex) return "pending";
-    if (!this.#doubted.has(index)) {
-      this.#doubted.add(index);
-      this.#doubt(index).catch(this.#options.onFailure);
+    if (!this.#disputedIndexes.has(index)) {
+      this.#disputedIndexes.add(index);
+      this.#verifyApplied(index).catch(this.#options.onFailure);
     }
     return "applied";
   }
 
   /** Resolves when the entry is to be passed over, as the others do. Rejects with a DivergenceError, or a fault: stopped. */
-  async passOver(index: Index, cause: unknown): Promise<void> {
+  async confirmSkip(index: Index, cause: unknown): Promise<void> {
     const { selfId, logger } = this.#options;
-    this.#failing = index;
+    this.#failingIndex = index;
     logger.error("failed to apply a log entry; asking the other members for their result", {
       "local-member-id": hexId(selfId),
       index,
       error: cause instanceof Error ? (cause.stack ?? cause.message) : String(cause),
     });
-    const verdict = await this.#verdict(index, "failed");
-    this.#failing = undefined;
-    if (verdict === "failed") return;
+    const majority = await this.#majorityOutcome(index, "failed");
+    this.#failingIndex = undefined;
+    if (majority === "failed") return;
     throw new DivergenceError(
       `the other members applied entry ${String(index)}, but this member failed to apply it and wrote none ` +
         "of it. Restart the member. If it exits at this entry again, replace it",
@@ -78,10 +78,10 @@ export class ApplyFailureCheck {
     this.#isStopped = true;
   }
 
-  async #doubt(index: Index): Promise<void> {
-    if ((await this.#verdict(index, "applied")) === "applied") return;
+  async #verifyApplied(index: Index): Promise<void> {
+    if ((await this.#majorityOutcome(index, "applied")) === "applied") return;
     const { replica, flusher } = this.#options;
-    replica.machine.failedEntries.diverged(index);
+    replica.machine.failedEntries.recordDivergence(index);
     await flusher.flush();
     throw new DivergenceError(
       `a majority of members failed to apply entry ${String(index)}, but this member applied it, so its data ` +
@@ -90,25 +90,25 @@ export class ApplyFailureCheck {
   }
 
   /** What became of the entry on most voters. A tie counts as applied: what can be done is right. */
-  async #verdict(index: Index, own: EntryOutcome): Promise<EntryOutcome> {
+  async #majorityOutcome(index: Index, localOutcome: EntryOutcome): Promise<EntryOutcome> {
     const { replica, clock } = this.#options;
     for (;;) {
       if (this.#isStopped) throw new DomainError("stopped");
       const { voters } = replica.confState;
-      const outcomes = await Promise.all(voters.map((id) => this.#outcomeOn(id, index, own)));
-      const count = (wanted: EntryOutcome): number => outcomes.filter((outcome) => outcome === wanted).length;
+      const outcomes = await Promise.all(voters.map((id) => this.#fetchOutcome(id, index, localOutcome)));
+      const count = (expected: EntryOutcome): number => outcomes.filter((outcome) => outcome === expected).length;
       if (2 * count("failed") > voters.length) return "failed";
       if (2 * count("applied") >= voters.length && voters.length > 0) return "applied";
       await pause(clock, RETRY_MS);
     }
   }
 
-  async #outcomeOn(id: NodeId, index: Index, own: EntryOutcome): Promise<EntryOutcome> {
+  async #fetchOutcome(id: NodeId, index: Index, localOutcome: EntryOutcome): Promise<EntryOutcome> {
     const { selfId, replica, calls } = this.#options;
-    if (id === selfId) return own;
+    if (id === selfId) return localOutcome;
     const urls = replica.machine.membership.member(id)?.peerUrls ?? [];
     try {
-      return await calls.entryOutcome(urls, index, ASK_TIMEOUT_MS);
+      return await calls.entryOutcome(urls, index, PEER_TIMEOUT_MS);
     } catch {
       return "pending";
     }

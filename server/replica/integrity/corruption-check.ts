@@ -10,7 +10,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../proto/
 import { corruptMembers } from "./corrupt-members.ts";
 import type { Hashing } from "./hashing.ts";
 import type { Leadership } from "../leadership.ts";
-import type { Asker } from "../proposals.ts";
+import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../volume/replica.ts";
 
@@ -30,7 +30,7 @@ export interface CorruptionCheckOptions {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly propose: (command: Command, caller?: undefined, asker?: Asker) => Promise<unknown>;
+  readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
   /** Resolves when this member has applied all that was committed before the call. */
   readonly catchUp: () => Promise<void>;
   /** How often the leader compares the whole data of all members; undefined: never. */
@@ -53,8 +53,8 @@ export class CorruptionCheck {
     this.#options = options;
     const { corruptCheckMs, compactHashCheckMs } = options;
     this.#timers = [
-      ...this.#every(corruptCheckMs, "failed to check hash KV", () => this.#compareAll()),
-      ...this.#every(compactHashCheckMs, "failed compaction hash check", () => this.#compareCompactions()),
+      ...this.#schedule(corruptCheckMs, "failed to check hash KV", () => this.#compareAll()),
+      ...this.#schedule(compactHashCheckMs, "failed compaction hash check", () => this.#compareCompactions()),
     ];
   }
 
@@ -63,42 +63,42 @@ export class CorruptionCheck {
   }
 
   /** While this member leads; a round that takes longer than the time between two is not joined by a second. */
-  #every(everyMs: number | undefined, failure: string, check: () => Promise<void>): readonly Timer[] {
+  #schedule(intervalMs: number | undefined, failureMessage: string, check: () => Promise<void>): readonly Timer[] {
     const { clock, leadership, logger } = this.#options;
-    if (everyMs === undefined) return [];
-    let isUnderWay = false;
-    const round = async (): Promise<void> => {
-      isUnderWay = true;
+    if (intervalMs === undefined) return [];
+    let isRunning = false;
+    const runRound = async (): Promise<void> => {
+      isRunning = true;
       try {
         await check();
       } catch (error) {
-        logger.warn(failure, { error: String(error) });
+        logger.warn(failureMessage, { error: String(error) });
       } finally {
-        isUnderWay = false;
+        isRunning = false;
       }
     };
     return [
-      clock.every(everyMs, () => {
-        if (leadership.isInOffice && !isUnderWay) void round();
+      clock.every(intervalMs, () => {
+        if (leadership.isConfirmedLeader && !isRunning) void runRound();
       }),
     ];
   }
 
   /** Before this member serves: rejects with a CorruptionError if a peer at the same point has other data. */
-  async beforeServing(): Promise<void> {
+  async runInitialCheck(): Promise<void> {
     const { hashing, logger } = this.#options;
-    const own = await hashing.hashKv(0);
-    logger.info("starting initial corruption check", { revision: own.revision, hash: own.hash });
-    const answers = await this.#ask(own.revision);
-    const differing = answers.filter(({ answer }) => differs(own, answer));
+    const local = await hashing.hashKv(0);
+    logger.info("starting initial corruption check", { revision: local.revision, hash: local.hash });
+    const responses = await this.#fetchPeerHashes(local.revision);
+    const differing = responses.filter(({ response }) => differs(local, response));
     if (differing.length > 0) {
       const peers = differing.map(({ member }) => hexId(member.id)).join(", ");
       throw new CorruptionError(
-        `found data inconsistency with peers: at revision ${String(own.revision)} this member's hash is ` +
-          `${String(own.hash)}, which differs from that of ${peers}; replace the member whose data is wrong`,
+        `found data inconsistency with peers: at revision ${String(local.revision)} this member's hash is ` +
+          `${String(local.hash)}, which differs from that of ${peers}; replace the member whose data is wrong`,
       );
     }
-    logger.info("initial corruption checking passed; no corruption", { asked: answers.length });
+    logger.info("initial corruption checking passed; no corruption", { asked: responses.length });
   }
 
   /**
@@ -108,20 +108,22 @@ export class CorruptionCheck {
   async #compareAll(): Promise<void> {
     const { selfId, hashing, catchUp, logger } = this.#options;
     const before = await hashing.hashKv(0);
-    const answers = await this.#ask(before.revision);
+    const responses = await this.#fetchPeerHashes(before.revision);
     await catchUp();
     const after = await hashing.hashKv(0);
     const hasChanged =
       after.revision === before.revision &&
       after.compactRevision === before.compactRevision &&
       after.hash !== before.hash;
-    const suspect = answers.find(
-      ({ answer }) =>
-        answer.revision > after.revision || answer.compactRevision > after.compactRevision || differs(before, answer),
+    const suspect = responses.find(
+      ({ response }) =>
+        response.revision > after.revision ||
+        response.compactRevision > after.compactRevision ||
+        differs(before, response),
     );
-    if (hasChanged) await this.#alarm(selfId, before);
-    else if (suspect) await this.#alarm(suspect.member.id, before);
-    logger.info("finished peer corruption check", { "number-of-peers-checked": answers.length });
+    if (hasChanged) await this.#raiseAlarm(selfId, before);
+    else if (suspect) await this.#raiseAlarm(suspect.member.id, before);
+    logger.info("finished peer corruption check", { "number-of-peers-checked": responses.length });
   }
 
   /** The newest compaction that everybody has finished has to have one hash. */
@@ -129,31 +131,33 @@ export class CorruptionCheck {
     const { replica, logger } = this.#options;
     const unchecked = replica.machine.mvcc.cachedHashes().filter(({ revision }) => revision > this.#agreedRevision);
     let checked = 0;
-    for (const own of unchecked) {
+    for (const local of unchecked) {
       checked++;
-      if ((await this.#compareCompaction(own)) === "settled") break;
+      if ((await this.#compareCompaction(local)) === "settled") break;
     }
     logger.info("finished compaction hash check", { "number-of-hashes-checked": checked });
   }
 
   /** Of a member that is away, or has gone through the compaction in two runs, nothing can be said. */
-  async #compareCompaction(own: HashKvResult): Promise<"settled" | "open"> {
+  async #compareCompaction(local: HashKvResult): Promise<"settled" | "open"> {
     const { selfId } = this.#options;
-    const others = this.#others().length;
-    const answers = (await this.#ask(own.revision)).filter(({ answer }) => isComparable(own, answer));
-    const hashes = answers.map(({ member, answer }) => ({ id: member.id, hash: answer.hash }));
-    const corrupt = corruptMembers([{ id: selfId, hash: own.hash }, ...hashes], others + 1);
-    for (const id of corrupt) await this.#alarm(id, own);
+    const peerCount = this.#peers().length;
+    const responses = (await this.#fetchPeerHashes(local.revision)).filter(({ response }) =>
+      isComparable(local, response),
+    );
+    const hashes = responses.map(({ member, response }) => ({ id: member.id, hash: response.hash }));
+    const corrupt = corruptMembers([{ id: selfId, hash: local.hash }, ...hashes], peerCount + 1);
+    for (const id of corrupt) await this.#raiseAlarm(id, local);
     if (corrupt.length > 0) return "settled";
-    if (answers.length < others) return "open";
-    this.#agreedRevision = own.revision;
+    if (responses.length < peerCount) return "open";
+    this.#agreedRevision = local.revision;
     return "settled";
   }
 
-  async #alarm(memberID: NodeId, { revision, hash }: HashKvResult): Promise<void> {
+  async #raiseAlarm(memberID: NodeId, { revision, hash }: HashKvResult): Promise<void> {
     const { leadership, logger, propose } = this.#options;
     // The answers were compared with the data of a leader; who leads now will ask for itself.
-    if (!leadership.isInOffice) return;
+    if (!leadership.isConfirmedLeader) return;
     logger.error(
       "data differs between members; raising the CORRUPT alarm, which blocks key requests. Replace the corrupt " +
         "member, then disarm the alarm",
@@ -166,22 +170,24 @@ export class CorruptionCheck {
     await propose(
       { alarm: { action: AlarmAction.ACTIVATE, memberID, alarm: AlarmType.CORRUPT } },
       undefined,
-      leadership.asker,
+      leadership.context,
     );
   }
 
-  #others(): readonly Member[] {
+  #peers(): readonly Member[] {
     const { selfId, replica } = this.#options;
     return replica.machine.membership.members.filter((member) => member.id !== selfId);
   }
 
   /** The answers that came: a peer that is down, behind or has compacted further has nothing to compare. */
-  async #ask(revision: number): Promise<readonly { readonly member: Member; readonly answer: PeerHashKv }[]> {
+  async #fetchPeerHashes(
+    revision: number,
+  ): Promise<readonly { readonly member: Member; readonly response: PeerHashKv }[]> {
     const { calls, logger } = this.#options;
-    const answers = await Promise.all(
-      this.#others().map(async (member) => {
+    const responses = await Promise.all(
+      this.#peers().map(async (member) => {
         try {
-          return { member, answer: await calls.hashKv(member.peerUrls, revision, HASH_TIMEOUT_MS) };
+          return { member, response: await calls.hashKv(member.peerUrls, revision, HASH_TIMEOUT_MS) };
         } catch (error) {
           const reason = error instanceof DomainError ? error.fault : String(error);
           logger.warn("failed to get a peer's hash for the corruption check", {
@@ -192,15 +198,15 @@ export class CorruptionCheck {
         }
       }),
     );
-    return answers.filter((answer) => answer !== undefined);
+    return responses.filter((response) => response !== undefined);
   }
 }
 
-function differs(own: HashKvResult, other: PeerHashKv): boolean {
-  return isComparable(own, other) && other.hash !== own.hash;
+function differs(local: HashKvResult, other: PeerHashKv): boolean {
+  return isComparable(local, other) && other.hash !== local.hash;
 }
 
 /** Only hashes over the same range say something. */
-function isComparable(own: HashKvResult, other: PeerHashKv): boolean {
-  return other.compactRevision === own.compactRevision && other.hashRevision === own.revision;
+function isComparable(local: HashKvResult, other: PeerHashKv): boolean {
+  return other.compactRevision === local.compactRevision && other.hashRevision === local.revision;
 }

@@ -1,13 +1,13 @@
 import { BUCKETS, bucketRange, splitBucketKey } from "../../backend/buckets.ts";
-import { againIfCut } from "../../backend/scan-cut-error.ts";
+import { retryAbortedScan } from "../../backend/scan-cut-error.ts";
 import type { StoreRange } from "../../backend/store.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
 import { encodeRevision } from "../../backend/revision.ts";
-import { NodeTallies } from "../node-tallies.ts";
+import { NodeStats } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
-import { MEMBER_ITSELF, type Asker } from "../proposals.ts";
+import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
 import { readAhead } from "../../volume/read-ahead.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
@@ -23,7 +23,7 @@ export interface HashingOptions {
   /** Held while a view of the store is read. */
   readonly views: Pins;
   readonly workQueue: WorkQueue;
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
 }
 
 /**
@@ -32,19 +32,19 @@ export interface HashingOptions {
  */
 export class Hashing {
   readonly #options: HashingOptions;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: HashingOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
   }
 
   /**
    * HashKV at a revision (0: now). Faults: compacted, future-revision. At a revision to which a compaction has just begun it
    * waits for the hash that every member keeps of it: one that answers a little earlier would say something else.
    */
-  async hashKv(revision: Revision, asker: Asker = MEMBER_ITSELF): Promise<HashKvResult> {
+  async hashKv(revision: Revision, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult> {
     const { replica, pins } = this.#options;
     while (this.#isCompactionUnhashed(revision)) await this.#nextCompactionHash();
     const { mvcc } = replica.machine;
@@ -53,12 +53,12 @@ export class Hashing {
     const unpin = pins.pin();
     try {
       const point = mvcc.hashPoint(revision);
-      const hash = await this.#tallies.timed(this.#tallies.hash.revisionSeconds, () => this.hashAt(point, asker));
+      const hash = await this.#stats.timed(this.#stats.hash.revisionSeconds, () => this.hashAt(point, context));
       if (hash) return hash;
     } finally {
       unpin();
     }
-    return this.hashKv(revision, asker);
+    return this.hashKv(revision, context);
   }
 
   /** A compaction has been hashed, or never will be: whoever waits looks again. */
@@ -79,17 +79,17 @@ export class Hashing {
   }
 
   /** HashKV at a point whose rows the caller holds back from deletion. Undefined: a snapshot has replaced them. Fault: compacted. */
-  async hashAt(point: HashPoint, asker: Asker = MEMBER_ITSELF): Promise<HashKvResult | undefined> {
+  async hashAt(point: HashPoint, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
-    const keep = await workQueue.run(machine.mvcc.keepSlices(point));
+    const keep = await workQueue.run(machine.mvcc.buildKeepSet(point));
     await flusher.flush();
     const { from } = bucketRange("key");
     const to = bucketRange("key", encodeRevision(point.revision + 1, 0, false)).from;
-    return againIfCut(async () => {
+    return retryAbortedScan(async () => {
       if (replica.machine !== machine) return undefined;
       const hash = new HashKv({ ...point, keep });
-      await this.#feed({ from, to }, asker, (key, value) => {
+      await this.#scanRows({ from, to }, context, (key, value) => {
         hash.row(key, value);
       });
       return hash.result();
@@ -97,29 +97,33 @@ export class Hashing {
   }
 
   /** The hash over all buckets. */
-  hash(asker: Asker = MEMBER_ITSELF): Promise<number> {
-    return this.#tallies.timed(this.#tallies.hash.wholeSeconds, () => againIfCut(() => this.#hash(asker)));
+  hash(context: RequestContext = INTERNAL_CONTEXT): Promise<number> {
+    return this.#stats.timed(this.#stats.hash.wholeSeconds, () => retryAbortedScan(() => this.#hash(context)));
   }
 
-  async #hash(asker: Asker): Promise<number> {
+  async #hash(context: RequestContext): Promise<number> {
     await this.#options.flusher.flush();
     const hash = new BackendHash();
     for (const bucket of BUCKETS) {
       hash.bucket(bucket);
-      await this.#feed(bucketRange(bucket), asker, (key, value) => {
+      await this.#scanRows(bucketRange(bucket), context, (key, value) => {
         hash.row(key, value);
       });
     }
     return hash.result();
   }
 
-  async #feed(range: StoreRange, asker: Asker, row: (key: Uint8Array, value: Uint8Array) => void): Promise<void> {
+  async #scanRows(
+    range: StoreRange,
+    context: RequestContext,
+    onRow: (key: Uint8Array, value: Uint8Array) => void,
+  ): Promise<void> {
     const scan = this.#options.replica.store.scan(range);
     const unpin = this.#options.views.pin();
     try {
       for await (const rows of readAhead(scan, SLICE_BYTES)) {
-        if (asker.isCancelled) throw new DomainError("canceled");
-        for (const [key, value] of rows) row(splitBucketKey(key).key, value);
+        if (context.isCancelled) throw new DomainError("canceled");
+        for (const [key, value] of rows) onRow(splitBucketKey(key).key, value);
       }
     } finally {
       await scan.close();

@@ -5,7 +5,7 @@ import type { ConfOutcome } from "../../apply/outcome.ts";
 import { memberJson, promoteJson } from "../../cluster/member-json.ts";
 import type { Member } from "../../cluster/member.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Log, Standings } from "../../ports/log.ts";
+import type { Log, ClusterProgress } from "../../ports/log.ts";
 import {
   ConfChangeTransition,
   ConfChangeType,
@@ -16,14 +16,14 @@ import {
 import type { Leadership } from "../leadership.ts";
 import { memberId } from "../../volume/member-id.ts";
 import { pause } from "../../ports/pause.ts";
-import type { Asker } from "../proposals.ts";
+import type { RequestContext } from "../proposals.ts";
 import type { Replica } from "../../volume/replica.ts";
 
 /** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;
 /** After a standstill, how often it is looked whether the voters have been heard again, and how long they have for it. */
-const HEARING_LOOK_MS = 10;
-const MAX_HEARING_MS = 2000;
+const CONTACT_POLL_MS = 10;
+const MAX_CONTACT_WAIT_MS = 2000;
 /** A learner may vote when it has this share of the leader's log (etcd's readyPercentThreshold). */
 const READY_SHARE = 0.9;
 /** How often raft is asked again to take a change that it dropped. */
@@ -32,7 +32,7 @@ const RETRY_MS = 100;
 export interface MemberChangesOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
-  readonly log: Pick<Log, "proposeConfChange" | "standings" | "takeBackProposals">;
+  readonly log: Pick<Log, "proposeConfChange" | "clusterProgress" | "withdrawProposals">;
   readonly leadership: Leadership;
   readonly clock: Clock;
   readonly nextId: () => bigint;
@@ -51,11 +51,11 @@ export interface MemberChangesOptions {
 }
 
 /** A change of members that somebody asks for. */
-interface Wish {
+interface ChangeRequest {
   /** Several only in a joint change. */
   readonly changes: readonly ConfChangeSingle[];
   readonly context?: Uint8Array;
-  readonly asker: Asker;
+  readonly requestContext: RequestContext;
   /** Rejects if the present members must not change so. Others may have changed them since it was asked last. */
   readonly check: () => Promise<void>;
   /** Done once it is this wish's turn. */
@@ -75,7 +75,7 @@ export class MemberChanges {
   readonly #options: MemberChangesOptions;
   readonly #waiters = new Map<bigint, Waiter>();
   /** Answered when the joint configuration that they entered has been left. */
-  readonly #untilLeft = new Set<bigint>();
+  readonly #awaitingJointExit = new Set<bigint>();
   #lastChange: Promise<void> = Promise.resolve();
   readonly #selfRemoved = Promise.withResolvers<void>();
 
@@ -84,33 +84,39 @@ export class MemberChanges {
   }
 
   /** Adds a voter or a learner. */
-  async add(peerUrls: readonly string[], isLearner: boolean, asker: Asker, replaces?: NodeId): Promise<Member> {
+  async add(
+    peerUrls: readonly string[],
+    isLearner: boolean,
+    context: RequestContext,
+    replaces?: NodeId,
+  ): Promise<Member> {
     const { replica, clock, strictReconfigCheck } = this.#options;
     const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
     const member: Member = { id, peerUrls: peerUrls.toSorted(), isLearner, name: "", clientUrls: [], replaces };
     await this.#change({
-      asker,
+      requestContext: context,
       changes: [{ type: isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, nodeId: id }],
       context: encoder.encode(memberJson(member)),
       check: async () => {
         if (!strictReconfigCheck) return;
-        const standings = await this.#hearVoters();
+        const progress = await this.#waitForVoterContact();
         if (!isLearner) this.#checkStarted();
-        if (replaces === undefined) this.#checkHealthy(standings);
-        else this.#checkQuorum(standings);
+        if (replaces === undefined) this.#checkHealthy(progress);
+        else this.#checkQuorum(progress);
       },
     });
     return must(replica.machine.membership.member(id), "a member that was added is there");
   }
 
-  async remove(id: NodeId, asker: Asker): Promise<void> {
+  async remove(id: NodeId, context: RequestContext): Promise<void> {
     const { replica, selfId, moveLeaderFrom, strictReconfigCheck } = this.#options;
     const removal = this.#change({
-      asker,
+      requestContext: context,
       changes: [{ type: ConfChangeType.RemoveNode, nodeId: id }],
       check: async () => {
         const member = replica.machine.membership.member(id);
-        if (strictReconfigCheck && member && !member.isLearner) this.#checkRemoval(member, await this.#hearVoters());
+        if (strictReconfigCheck && member && !member.isLearner)
+          this.#checkRemoval(member, await this.#waitForVoterContact());
       },
       prepare: () => moveLeaderFrom(id),
     });
@@ -125,7 +131,7 @@ export class MemberChanges {
     this.#selfRemoved.resolve();
   }
 
-  async update(id: NodeId, peerUrls: readonly string[], asker: Asker): Promise<void> {
+  async update(id: NodeId, peerUrls: readonly string[], context: RequestContext): Promise<void> {
     const member = this.#options.replica.machine.membership.member(id);
     const isLearner = member?.isLearner ?? false;
     const updated: Member = {
@@ -137,7 +143,7 @@ export class MemberChanges {
       replaces: undefined,
     };
     await this.#change({
-      asker,
+      requestContext: context,
       changes: [{ type: ConfChangeType.UpdateNode, nodeId: id }],
       context: encoder.encode(memberJson(updated)),
       check: () => Promise.resolve(),
@@ -145,9 +151,9 @@ export class MemberChanges {
   }
 
   /** Gives a learner its vote; on the leader only, because only it knows how far the learner is. */
-  async promote(id: NodeId, asker: Asker): Promise<void> {
+  async promote(id: NodeId, context: RequestContext): Promise<void> {
     await this.#change({
-      asker,
+      requestContext: context,
       changes: [{ type: ConfChangeType.AddNode, nodeId: id }],
       context: encoder.encode(promoteJson(id)),
       check: async () => {
@@ -158,7 +164,7 @@ export class MemberChanges {
   }
 
   /** One joint change: the learner votes, the member that it replaces is gone. On the leader only. */
-  async swap(successor: NodeId, replaced: NodeId, asker: Asker): Promise<void> {
+  async swap(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
     await this.#checkPromotable(successor);
     if (!(await this.#options.canUseJoint())) throw new DomainError("not-capable");
     if (replaced === this.#options.selfId && this.#voters().length > 1) {
@@ -167,7 +173,7 @@ export class MemberChanges {
       throw new DomainError("leader-changed");
     }
     await this.#change({
-      asker,
+      requestContext: context,
       changes: [
         { type: ConfChangeType.AddNode, nodeId: successor },
         { type: ConfChangeType.RemoveNode, nodeId: replaced },
@@ -181,11 +187,11 @@ export class MemberChanges {
   onApplied(outcome: ConfOutcome, change: ConfChange | ConfChangeV2, isJointNow: boolean): void {
     const id = changeId(change);
     if (id !== undefined && outcome.fault !== undefined) this.#reject(id, outcome.fault);
-    else if (id !== undefined && isJointNow && this.#areEnoughStarted(0)) this.#untilLeft.add(id);
+    else if (id !== undefined && isJointNow && this.#areEnoughStarted(0)) this.#awaitingJointExit.add(id);
     else if (id !== undefined) this.#resolve(id, outcome);
     if (isJointNow) return;
-    for (const left of this.#untilLeft) this.#resolve(left, outcome);
-    this.#untilLeft.clear();
+    for (const pendingId of this.#awaitingJointExit) this.#resolve(pendingId, outcome);
+    this.#awaitingJointExit.clear();
   }
 
   #reject(id: bigint, fault: Fault): void {
@@ -208,18 +214,18 @@ export class MemberChanges {
    * One at a time: raft turns a second change into nothing while one is under way. Who may not have it is told before it waits, and
    * it is judged by the members that there are in its turn.
    */
-  async #change(wish: Wish): Promise<void> {
-    await wish.check();
+  async #change(request: ChangeRequest): Promise<void> {
+    await request.check();
     const result = this.#lastChange.then(async () => {
-      await wish.prepare?.();
-      while ((await this.#propose(wish)) === "overtaken");
+      await request.prepare?.();
+      while ((await this.#propose(request)) === "superseded");
     });
     this.#lastChange = result.catch(() => undefined);
     await result;
   }
 
   /** Overtaken: another member's change came first, and this one had no effect. */
-  async #propose(wish: Wish): Promise<"done" | "overtaken"> {
+  async #propose(request: ChangeRequest): Promise<"done" | "superseded"> {
     const { clock, log, nextId, requestTimeoutMs } = this.#options;
     const id = nextId();
     const done = new Promise<ConfOutcome>((resolve, reject) => {
@@ -229,14 +235,14 @@ export class MemberChanges {
     done.catch(() => undefined);
     const timer = clock.after(requestTimeoutMs, () => {
       this.#reject(id, "timeout");
-      log.takeBackProposals();
+      log.withdrawProposals();
     });
     try {
-      await this.#begin(id, wish, clock.monotonicMs() + requestTimeoutMs);
+      await this.#submit(id, request, clock.monotonicMs() + requestTimeoutMs);
       await done;
       return "done";
     } catch (error) {
-      if (error instanceof DomainError && error.fault === "members-changed") return "overtaken";
+      if (error instanceof DomainError && error.fault === "members-changed") return "superseded";
       throw error;
     } finally {
       timer.cancel();
@@ -245,17 +251,17 @@ export class MemberChanges {
   }
 
   /** Asks raft until it takes the change, or until nobody waits for it any more: then it is never begun. */
-  async #begin(id: bigint, wish: Wish, deadlineMs: number): Promise<void> {
+  async #submit(id: bigint, request: ChangeRequest, deadlineMs: number): Promise<void> {
     const { log, clock } = this.#options;
     for (;;) {
-      if (wish.asker.isCancelled) this.#reject(id, "canceled");
+      if (request.requestContext.isCancelled) this.#reject(id, "canceled");
       // The timer that says so may be late after a pause of the process.
       if (clock.monotonicMs() >= deadlineMs) this.#reject(id, "timeout");
       if (!this.#waiters.has(id)) return;
       if (!this.#isJoint()) {
         // To find out which form it has takes as long as a member that does not answer; what was judged before that is out of date.
-        const change = await this.#changeFor(id, wish);
-        await wish.check();
+        const change = await this.#buildConfChange(id, request);
+        await request.check();
         if ((await log.proposeConfChange(change)) === "accepted") return;
       }
       await pause(clock, RETRY_MS);
@@ -266,7 +272,7 @@ export class MemberChanges {
    * Learners come and go by a simple change; whatever touches voters goes through a joint phase if all members can. The exception is a
    * new voter without which that phase might not be left, as the second of two or beside a silent member: it may be an etcd.
    */
-  async #changeFor(id: bigint, { changes, context }: Wish): Promise<ConfChange | ConfChangeV2> {
+  async #buildConfChange(id: bigint, { changes, context }: ChangeRequest): Promise<ConfChange | ConfChangeV2> {
     const first = must(changes[0]);
     const member = this.#options.replica.machine.membership.member(first.nodeId);
     const isNewVoter = first.type === ConfChangeType.AddNode && !member;
@@ -276,8 +282,8 @@ export class MemberChanges {
       first.type === ConfChangeType.UpdateNode ||
       (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
     if (!isSimple && (await this.#options.canUseJoint(isNewVoter))) {
-      const among = this.#voters().map((voter) => voter.id);
-      return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, among) };
+      const voterIds = this.#voters().map((voter) => voter.id);
+      return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, voterIds) };
     }
     if (changes.length > 1) throw new DomainError("not-capable");
     return { ...first, id, context };
@@ -294,7 +300,7 @@ export class MemberChanges {
    */
   #areEnoughStarted(added: number): boolean {
     const voters = this.#voters();
-    return voters.filter((member) => member.name !== "").length >= quorumOf(voters.length + added);
+    return voters.filter((member) => member.name !== "").length >= quorumSize(voters.length + added);
   }
 
   #voters(): readonly Member[] {
@@ -307,56 +313,56 @@ export class MemberChanges {
     const started = voters.filter((member) => member.name !== "").length;
     // One member may grow to two, or nothing ever could.
     if (started === 1 && voters.length === 1) return;
-    if (started < quorumOf(voters.length + 1)) throw new DomainError("not-enough-started");
+    if (started < quorumSize(voters.length + 1)) throw new DomainError("not-enough-started");
   }
 
   /** A new member counts as down until it is connected; the others must be a quorum even so. */
-  #checkHealthy(standings: Standings): void {
+  #checkHealthy(progress: ClusterProgress): void {
     const voters = this.#voters();
-    if (voters.length > 1 && this.#healthyVoters(standings) < quorumOf(voters.length + 1))
+    if (voters.length > 1 && this.#countHealthyVoters(progress) < quorumSize(voters.length + 1))
       throw new DomainError("unhealthy");
   }
 
   /** A successor is wanted most when its predecessor is dead, and a learner needs no vote: a quorum as it is will do. */
-  #checkQuorum(standings: Standings): void {
+  #checkQuorum(progress: ClusterProgress): void {
     const voters = this.#voters();
-    if (voters.length > 1 && this.#healthyVoters(standings) < quorumOf(voters.length))
+    if (voters.length > 1 && this.#countHealthyVoters(progress) < quorumSize(voters.length))
       throw new DomainError("unhealthy");
   }
 
   /** etcd's mayRemoveMember. */
-  #checkRemoval(member: Member, standings: Standings): void {
+  #checkRemoval(member: Member, progress: ClusterProgress): void {
     const { selfId } = this.#options;
     const voters = this.#voters();
     const others = voters.filter((voter) => voter.id !== member.id);
     const started = others.filter((voter) => voter.name !== "");
-    if (started.length < quorumOf(others.length)) throw new DomainError("not-enough-started");
+    if (started.length < quorumSize(others.length)) throw new DomainError("not-enough-started");
     // One that is down is no part of the active quorum: it may always go.
-    if (member.id !== selfId && standings.members.get(member.id)?.activeSinceMs === undefined) return;
-    if (this.#healthyVoters(standings) - 1 < quorumOf(voters.length - 1)) throw new DomainError("unhealthy");
+    if (member.id !== selfId && progress.members.get(member.id)?.activeSinceMs === undefined) return;
+    if (this.#countHealthyVoters(progress) - 1 < quorumSize(voters.length - 1)) throw new DomainError("unhealthy");
   }
 
   /** Since when a voter is connected says nothing right after a standstill: its end may wait in our sockets. */
-  async #hearVoters(): Promise<Standings> {
+  async #waitForVoterContact(): Promise<ClusterProgress> {
     const { clock, log } = this.#options;
-    const untilMs = clock.monotonicMs() + MAX_HEARING_MS;
+    const deadlineMs = clock.monotonicMs() + MAX_CONTACT_WAIT_MS;
     for (;;) {
-      const standings = await log.standings();
-      const isUnheard = ({ id }: Member): boolean => {
-        const standing = standings.members.get(id);
-        return standing?.activeSinceMs !== undefined && !standing.isHeard;
+      const progress = await log.clusterProgress();
+      const isAwaitingContact = ({ id }: Member): boolean => {
+        const memberProgress = progress.members.get(id);
+        return memberProgress?.activeSinceMs !== undefined && !memberProgress.isSeenSincePause;
       };
-      const isSettled = standings.isCurrent && !this.#voters().some(isUnheard);
-      if (isSettled || clock.monotonicMs() >= untilMs) return standings;
-      await pause(clock, HEARING_LOOK_MS);
+      const isSettled = progress.isCurrent && !this.#voters().some(isAwaitingContact);
+      if (isSettled || clock.monotonicMs() >= deadlineMs) return progress;
+      await pause(clock, CONTACT_POLL_MS);
     }
   }
 
-  #healthyVoters({ members }: Standings): number {
+  #countHealthyVoters({ members }: ClusterProgress): number {
     const { selfId, clock } = this.#options;
     const isHealthy = (id: NodeId): boolean => {
-      const { activeSinceMs, isHeard = false } = members.get(id) ?? {};
-      return activeSinceMs !== undefined && isHeard && clock.monotonicMs() - activeSinceMs >= HEALTHY_AFTER_MS;
+      const { activeSinceMs, isSeenSincePause = false } = members.get(id) ?? {};
+      return activeSinceMs !== undefined && isSeenSincePause && clock.monotonicMs() - activeSinceMs >= HEALTHY_AFTER_MS;
     };
     return this.#voters().filter(({ id }) => id === selfId || isHealthy(id)).length;
   }
@@ -367,14 +373,14 @@ export class MemberChanges {
     const member = replica.machine.membership.member(id);
     if (!member) throw new DomainError("member-not-found");
     if (!member.isLearner) throw new DomainError("member-not-learner");
-    const { members } = await log.standings();
+    const { members } = await log.clusterProgress();
     const learnerMatch = members.get(id)?.match ?? 0;
     const leaderMatch = members.get(selfId)?.match ?? 0;
     if (learnerMatch < leaderMatch * READY_SHARE) throw new DomainError("learner-not-ready");
   }
 }
 
-function quorumOf(voters: number): number {
+function quorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
@@ -386,10 +392,10 @@ const CHANGE_ID = /"changeId":(\d+)/;
  * A ConfChangeV2 has no id field as V1 has, so the proposer's id travels in the context; and the voters that the change was judged
  * by, for another member may have changed them meanwhile.
  */
-function withChangeId(id: bigint, context: Uint8Array | undefined, among: readonly NodeId[]): Uint8Array {
+function withChangeId(id: bigint, context: Uint8Array | undefined, voterIds: readonly NodeId[]): Uint8Array {
   const text = context === undefined ? "{}" : decoder.decode(context);
   const separator = text === "{}" ? "" : ",";
-  return encoder.encode(`${text.slice(0, -1)}${separator}"changeId":${String(id)},"among":[${among.join(",")}]}`);
+  return encoder.encode(`${text.slice(0, -1)}${separator}"changeId":${String(id)},"among":[${voterIds.join(",")}]}`);
 }
 
 function changeId(change: ConfChange | ConfChangeV2): bigint | undefined {

@@ -5,9 +5,9 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Command } from "../command.ts";
 import type { Leadership } from "../leadership.ts";
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** For how many looks with a leader a proposal is waited for before another one follows it; twice as many each time. */
-const FIRST_PATIENCE = 5;
+const INITIAL_RETRY_POLLS = 5;
 
 export interface MemberPublisherOptions {
   readonly selfId: NodeId;
@@ -27,17 +27,17 @@ export class MemberPublisher {
   readonly #options: MemberPublisherOptions;
   readonly #published = Promise.withResolvers<undefined>();
   /** A member that starts again is named by its own data: that says nothing of the cluster. */
-  readonly #wasKnown: boolean;
-  #underWay = 0;
-  #ledLooks = 0;
-  #patience = FIRST_PATIENCE;
+  readonly #matchedAtStart: boolean;
+  #pendingProposals = 0;
+  #pollsWithLeader = 0;
+  #retryAfterPolls = INITIAL_RETRY_POLLS;
   #isApplied = false;
   #isStopped = false;
 
   constructor(options: MemberPublisherOptions) {
     this.#options = options;
-    this.#wasKnown = this.#isKnown();
-    this.#look();
+    this.#matchedAtStart = this.#attributesMatch();
+    this.#poll();
   }
 
   /** Resolves once the cluster knows. */
@@ -53,30 +53,30 @@ export class MemberPublisher {
    * A proposal may be lost with its leader, or come back within the database that the leader sends. Nobody tells of either before it
    * times out, and the member serves nobody meanwhile. It does no harm to be applied twice.
    */
-  #look(): void {
+  #poll(): void {
     if (this.#isStopped || this.#isApplied) return;
-    if (!this.#wasKnown && this.#isKnown()) return this.#onApplied();
+    if (!this.#matchedAtStart && this.#attributesMatch()) return this.#onApplied();
     const { clock, leadership } = this.#options;
-    const isOverdue = leadership.leader !== NO_NODE && ++this.#ledLooks > this.#patience;
-    if (isOverdue) this.#patience *= 2;
-    if (isOverdue || this.#underWay === 0) this.#publish();
-    clock.after(LOOK_MS, () => this.#look());
+    const isOverdue = leadership.leader !== NO_NODE && ++this.#pollsWithLeader > this.#retryAfterPolls;
+    if (isOverdue) this.#retryAfterPolls *= 2;
+    if (isOverdue || this.#pendingProposals === 0) this.#publish();
+    clock.after(POLL_MS, () => this.#poll());
   }
 
-  #isKnown(): boolean {
+  #attributesMatch(): boolean {
     const { name, clientUrls, attributes } = this.#options;
-    const known = attributes();
-    return known?.name === name && known.clientUrls.length > 0 && known.clientUrls.join() === clientUrls.join();
+    const stored = attributes();
+    return stored?.name === name && stored.clientUrls.length > 0 && stored.clientUrls.join() === clientUrls.join();
   }
 
   #publish(): void {
     const { selfId, name, clientUrls, propose } = this.#options;
     const memberAttributes = { name, clientUrls: [...clientUrls] };
-    this.#underWay++;
-    this.#ledLooks = 0;
+    this.#pendingProposals++;
+    this.#pollsWithLeader = 0;
     propose({ clusterMemberAttrSet: { memberID: selfId, memberAttributes } }).then(
       () => this.#onApplied(),
-      () => this.#underWay--,
+      () => this.#pendingProposals--,
     );
   }
 

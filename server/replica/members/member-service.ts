@@ -5,9 +5,9 @@ import type { Clock } from "../../ports/clock.ts";
 import type { PeerCalls } from "../../ports/network.ts";
 import type { Leadership } from "../leadership.ts";
 import type { MemberChanges } from "./member-changes.ts";
-import { NodeTallies } from "../node-tallies.ts";
+import { NodeStats } from "../node-tallies.ts";
 import { pause } from "../../ports/pause.ts";
-import type { Asker } from "../proposals.ts";
+import type { RequestContext } from "../proposals.ts";
 import type { Replica } from "../../volume/replica.ts";
 
 /** How often the leader is looked for again. */
@@ -20,7 +20,7 @@ export interface MemberServiceOptions {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
 }
 
 /** What a replacement has come to. */
@@ -35,11 +35,11 @@ export interface Replacement {
  */
 export class MemberService {
   readonly #options: MemberServiceOptions;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
 
   constructor(options: MemberServiceOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
   }
 
   /** By ascending id, as applied here. */
@@ -47,25 +47,25 @@ export class MemberService {
     return this.#options.replica.machine.membership.members;
   }
 
-  add(peerUrls: readonly string[], isLearner: boolean, asker: Asker): Promise<Member> {
-    return this.#options.changes.add(peerUrls, isLearner, asker);
+  add(peerUrls: readonly string[], isLearner: boolean, context: RequestContext): Promise<Member> {
+    return this.#options.changes.add(peerUrls, isLearner, context);
   }
 
-  remove(id: NodeId, asker: Asker): Promise<void> {
-    return this.#options.changes.remove(id, asker);
+  remove(id: NodeId, context: RequestContext): Promise<void> {
+    return this.#options.changes.remove(id, context);
   }
 
-  update(id: NodeId, peerUrls: readonly string[], asker: Asker): Promise<void> {
-    return this.#options.changes.update(id, peerUrls, asker);
+  update(id: NodeId, peerUrls: readonly string[], context: RequestContext): Promise<void> {
+    return this.#options.changes.update(id, peerUrls, context);
   }
 
   /** Gives a learner its vote. Any member may be asked: it asks the leader. */
-  async promote(id: NodeId, asker: Asker): Promise<void> {
+  async promote(id: NodeId, context: RequestContext): Promise<void> {
     const { leadership, replica, calls, clock, requestTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
-      if (asker.isCancelled) throw new DomainError("canceled");
-      if (leadership.isLeader) return this.promoteHere(id, asker);
+      if (context.isCancelled) throw new DomainError("canceled");
+      if (leadership.isLeader) return this.promoteAsLeader(id, context);
       const leader = leadership.leader === NO_NODE ? undefined : replica.machine.membership.member(leadership.leader);
       const timeoutMs = deadlineMs - clock.monotonicMs();
       if (timeoutMs <= 0) throw new DomainError("timeout");
@@ -83,13 +83,13 @@ export class MemberService {
   }
 
   /** The leader's part of `promote`. */
-  async promoteHere(id: NodeId, asker: Asker): Promise<void> {
+  async promoteAsLeader(id: NodeId, context: RequestContext): Promise<void> {
     try {
-      await this.#options.changes.promote(id, asker);
-      this.#tallies.consensus.promotions++;
+      await this.#options.changes.promote(id, context);
+      this.#stats.consensus.promotions++;
     } catch (error) {
       if (error instanceof DomainError && error.fault !== "not-leader")
-        this.#tallies.consensus.onPromotionFailed(error.fault);
+        this.#stats.consensus.onPromotionFailed(error.fault);
       throw error;
     }
   }
@@ -98,7 +98,7 @@ export class MemberService {
    * Puts a new member in the place of a voter, in two calls on the leader: the first adds a learner that may share the
    * voter's peer URLs, one after it has caught up swaps the two in one joint change. Safe to repeat.
    */
-  async replace(replaced: NodeId, peerUrls: readonly string[], asker: Asker): Promise<Replacement> {
+  async replace(replaced: NodeId, peerUrls: readonly string[], context: RequestContext): Promise<Replacement> {
     const { leadership, replica, changes } = this.#options;
     if (!leadership.isLeader) throw new DomainError("not-leader");
     const { membership } = replica.machine;
@@ -106,11 +106,11 @@ export class MemberService {
     if (!successor) {
       const voter = membership.member(replaced);
       if (!voter || voter.isLearner) throw new DomainError("member-not-found");
-      return { phase: "learner", successor: await changes.add(peerUrls, true, asker, replaced) };
+      return { phase: "learner", successor: await changes.add(peerUrls, true, context, replaced) };
     }
     if (!successor.isLearner) return { phase: "replaced", successor };
     try {
-      await changes.swap(successor.id, replaced, asker);
+      await changes.swap(successor.id, replaced, context);
     } catch (error) {
       if (error instanceof DomainError && error.fault === "learner-not-ready") return { phase: "learner", successor };
       throw error;

@@ -3,7 +3,7 @@ import type { Log } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { PeerCalls, PeerVersion } from "../../ports/network.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { storedText, type MinorVersion } from "../../base/minor-version.ts";
+import { formatStoredVersion, type MinorVersion } from "../../base/minor-version.ts";
 import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
 import type { Leadership } from "../leadership.ts";
 import type { Command } from "../command.ts";
@@ -11,7 +11,7 @@ import type { Replica } from "../../volume/replica.ts";
 
 /** How often the leader asks for everybody's version (etcd's monitorVersionInterval). */
 const MONITOR_MS = 4000;
-const ASK_TIMEOUT_MS = 1000;
+const PEER_TIMEOUT_MS = 1000;
 /** So much of the log is looked through at a time. */
 const PAGE_BYTES = 1024 * 1024;
 /** What a cluster starts with while some of its members cannot be asked. */
@@ -35,9 +35,9 @@ export interface VersionMonitorOptions {
 export class VersionMonitor {
   readonly #options: VersionMonitorOptions;
   readonly #timer: Timer;
-  #isAsking = false;
+  #isPolling = false;
   /** This member has come to office while it asked as a follower does. */
-  #isToDecide = false;
+  #isDecisionPending = false;
   /** The last answer of each member, and when it came. */
   readonly #kvorumMembers = new Map<NodeId, boolean>();
 
@@ -51,30 +51,32 @@ export class VersionMonitor {
     });
   }
 
-  readonly #failed = (error: unknown): void => {
+  readonly #logFailure = (error: unknown): void => {
     this.#options.logger.warn("failed to decide the cluster version", { error: String(error) });
   };
 
   stop(): void {
     this.#timer.cancel();
-    this.#isToDecide = false;
+    this.#isDecisionPending = false;
   }
 
   /** The cluster has confirmed that this member leads. */
-  onOffice(): void {
-    this.#isToDecide = this.#isAsking;
+  onLeadershipConfirmed(): void {
+    this.#isDecisionPending = this.#isPolling;
     this.check();
   }
 
   /** Followers ask too: one of them may lead next and must know then what the others are, dead ones included. */
   check(): void {
-    this.updateStorage().catch(this.#failed);
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    (this.#options.leadership.isInOffice ? this.#decide() : this.#ask()).catch(this.#failed).finally(() => {
-      this.#isAsking = false;
-      if (this.#isToDecide) this.onOffice();
-    });
+    this.updateStorage().catch(this.#logFailure);
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    (this.#options.leadership.isConfirmedLeader ? this.#decide() : this.#fetchVersions())
+      .catch(this.#logFailure)
+      .finally(() => {
+        this.#isPolling = false;
+        if (this.#isDecisionPending) this.onLeadershipConfirmed();
+      });
   }
 
   /**
@@ -83,12 +85,14 @@ export class VersionMonitor {
    */
   async updateStorage(): Promise<void> {
     const { replica, logger } = this.#options;
-    const { clusterVersion: wanted } = replica.machine.membership;
-    const needed = replica.machine.storageVersion.goesBackTo(wanted) ? await this.#newestInLog() : undefined;
+    const { clusterVersion: targetClusterVersion } = replica.machine.membership;
+    const needed = replica.machine.storageVersion.isDowngradeTo(targetClusterVersion)
+      ? await this.#newestInLog()
+      : undefined;
     // Both may be others by now.
     const { membership, storageVersion } = replica.machine;
     const { clusterVersion, downgrade } = membership;
-    const step = storageVersion.follow(clusterVersion, () => needed);
+    const step = storageVersion.updateToClusterVersion(clusterVersion, () => needed);
     if (step.kind === "same") return;
     const versions = { "cluster-version": clusterVersion, "storage-version": step.from };
     if (step.kind === "refused") {
@@ -108,12 +112,12 @@ export class VersionMonitor {
   /** The newest release that the log needs from the last snapshot on. */
   async #newestInLog(): Promise<MinorVersion | undefined> {
     let newest: MinorVersion | undefined;
-    let last = 0;
+    let lastIndex = 0;
     for (;;) {
-      const entries = await this.#options.log.read(last, PAGE_BYTES);
+      const entries = await this.#options.log.read(lastIndex, PAGE_BYTES);
       if (entries.length === 0) return newest;
       newest = newerOf(newest, newestVersionIn(entries));
-      last = entries.at(-1)?.index ?? last;
+      lastIndex = entries.at(-1)?.index ?? lastIndex;
     }
   }
 
@@ -121,11 +125,11 @@ export class VersionMonitor {
    * Whether every member accepts ConfChangeV2, which only Kvorum members do. An unreachable member counts by its last
    * response. With `mustAnswer`, every member that has started must respond now.
    */
-  async allAreKvorum(mustAnswer = false): Promise<boolean> {
+  async allAreKvorum(mustRespond = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
-    const others = this.#others();
-    const answers = await this.#ask(others);
-    if (mustAnswer && others.some(({ name }, at) => name !== "" && !answers[at])) return false;
+    const peers = this.#peers();
+    const responses = await this.#fetchVersions(peers);
+    if (mustRespond && peers.some(({ name }, index) => name !== "" && !responses[index])) return false;
     return replica.machine.membership.members.every(
       // One that has not started applies no entries yet; one that has and was never heard of may be etcd's.
       (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
@@ -138,14 +142,14 @@ export class VersionMonitor {
     const [lowest] = versions;
     const { clusterVersion: current, downgrade } = replica.machine.membership;
     if (current === undefined) await propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
-    else if (downgrade.isEnabled) await this.#goBack(downgrade.targetVersion, current, versions.at(-1));
+    else if (downgrade.isEnabled) await this.#advanceDowngrade(downgrade.targetVersion, current, versions.at(-1));
     else if (lowest !== undefined && compareVersions(lowest, current) > 0) {
       await propose({ clusterVersionSet: { ver: lowest } });
     }
   }
 
   /** To the version that a downgrade wants; once every member has it, the job is done. */
-  async #goBack(target: string, current: string, highest: string | undefined): Promise<void> {
+  async #advanceDowngrade(target: string, current: string, highest: string | undefined): Promise<void> {
     const { propose } = this.#options;
     if (highest === undefined) return;
     if (compareVersions(current, target) !== 0) await propose({ clusterVersionSet: { ver: target } });
@@ -154,25 +158,25 @@ export class VersionMonitor {
 
   /** Major and minor of each member, the oldest first; none if one did not answer. */
   async #versions(): Promise<readonly string[]> {
-    const versions = [storedText(this.#options.replica.machine.compatibility.release)];
-    for (const answer of await this.#ask()) {
-      if (!answer) return [];
-      versions.push(`${answer.etcdserver.split(".").slice(0, 2).join(".")}.0`);
+    const versions = [formatStoredVersion(this.#options.replica.machine.compatibility.release)];
+    for (const response of await this.#fetchVersions()) {
+      if (!response) return [];
+      versions.push(`${response.etcdserver.split(".").slice(0, 2).join(".")}.0`);
     }
     return versions.toSorted(compareVersions);
   }
 
-  #others() {
+  #peers() {
     const { selfId, replica } = this.#options;
     return replica.machine.membership.members.filter(({ id }) => id !== selfId);
   }
 
-  #ask(others = this.#others()): Promise<readonly (PeerVersion | undefined)[]> {
+  #fetchVersions(peers = this.#peers()): Promise<readonly (PeerVersion | undefined)[]> {
     const { calls } = this.#options;
     return Promise.all(
-      others.map(async (member) => {
+      peers.map(async (member) => {
         try {
-          const version = await calls.version(member.peerUrls, ASK_TIMEOUT_MS);
+          const version = await calls.version(member.peerUrls, PEER_TIMEOUT_MS);
           this.#kvorumMembers.set(member.id, version.kvorum !== undefined);
           return version;
         } catch {

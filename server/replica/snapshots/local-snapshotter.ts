@@ -4,13 +4,13 @@ import type { Log } from "../../ports/log.ts";
 import type { ConfState, Entry } from "../../proto/raft-message.ts";
 
 /** A start reads the log since the last snapshot, and keeps it in memory. */
-const MAX_FRESH_BYTES = 32 * 1024 * 1024;
+const MAX_BYTES_SINCE_SNAPSHOT = 32 * 1024 * 1024;
 
 export interface LocalSnapshotterOptions {
   readonly applied: AppliedIndex;
   /** Brings what is applied into the store; says how far that is. */
   readonly flush: () => Promise<{ readonly index: Index; readonly confState: ConfState | undefined }>;
-  readonly log: () => Pick<Log, "shorten">;
+  readonly log: () => Pick<Log, "compact">;
   /** Where the log begins. */
   readonly snapshotIndex: Index;
   /** Applied entries between two snapshots, and their bytes. */
@@ -28,7 +28,7 @@ export class LocalSnapshotter {
   #lastIndex: Index;
   #isRunning = false;
   #isForced = false;
-  #freshBytes = 0;
+  #bytesSinceSnapshot = 0;
 
   constructor(options: LocalSnapshotterOptions) {
     this.#options = options;
@@ -37,19 +37,19 @@ export class LocalSnapshotter {
 
   /** These are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
-    for (const { data } of entries) this.#freshBytes += data?.length ?? 0;
-    if (this.#freshBytes >= Math.min(this.#options.logBytes, MAX_FRESH_BYTES)) this.force();
+    for (const { data } of entries) this.#bytesSinceSnapshot += data?.length ?? 0;
+    if (this.#bytesSinceSnapshot >= Math.min(this.#options.logBytes, MAX_BYTES_SINCE_SNAPSHOT)) this.force();
   }
 
   /** To be called after applying. */
   onApplied(): void {
     const { applied, snapshotCount, onFailure } = this.#options;
-    const fresh = applied.value - this.#lastIndex;
-    if (this.#isRunning || fresh === 0 || (fresh < snapshotCount && !this.#isForced)) return;
+    const newEntries = applied.value - this.#lastIndex;
+    if (this.#isRunning || newEntries === 0 || (newEntries < snapshotCount && !this.#isForced)) return;
     this.#isRunning = true;
     this.#isForced = false;
-    this.#freshBytes = 0;
-    this.#take().then(
+    this.#bytesSinceSnapshot = 0;
+    this.#takeSnapshot().then(
       () => {
         this.#isRunning = false;
       },
@@ -69,11 +69,11 @@ export class LocalSnapshotter {
     this.#lastIndex = index;
   }
 
-  async #take(): Promise<void> {
+  async #takeSnapshot(): Promise<void> {
     const { flush, log } = this.#options;
     const { index, confState } = await flush();
     if (confState === undefined) return;
     this.#lastIndex = Math.max(this.#lastIndex, index);
-    await log().shorten({ index, confState });
+    await log().compact({ index, confState });
   }
 }

@@ -16,8 +16,8 @@ import { warnOfUnreadableNames } from "../../volume/warn-of-unreadable-names.ts"
 import { drainDatabase } from "../../snapshot/drain-database.ts";
 import { importDatabase, positionRows } from "../../volume/import-database.ts";
 import { loadStore } from "../../volume/load-store.ts";
-import { writeStoreMark, type LogMark } from "../../volume/log-mark.ts";
-import { NodeTallies } from "../node-tallies.ts";
+import { writeStoreIdentity, type LogIdentity } from "../../volume/log-mark.ts";
+import { NodeStats } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
 import type { Replica } from "../../volume/replica.ts";
 import { meteredStore } from "../../volume/metered-store.ts";
@@ -29,14 +29,14 @@ export interface SnapshotInstallerOptions {
   readonly folder: DataFolder;
   readonly openStore: (folder: string) => Promise<Store>;
   /** The log that the fresh store will belong to. */
-  readonly mark: LogMark;
+  readonly mark: LogIdentity;
   readonly machine: StateMachineOptions;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
   /** Held by whoever reads the store. */
   readonly readers: readonly Pins[];
   readonly onFailure: (error: unknown) => void;
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
 }
 
 /**
@@ -45,14 +45,14 @@ export interface SnapshotInstallerOptions {
  */
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   /** Stores that raft has taken and that are not in place yet, by their index. */
-  readonly #taken = new Map<Index, string>();
-  #count = 0;
+  readonly #accepted = new Map<Index, string>();
+  #nextFileNumber = 0;
 
   constructor(options: SnapshotInstallerOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
   }
 
   /**
@@ -61,19 +61,19 @@ export class SnapshotInstaller {
    */
   async receive(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<string> {
     const { disk, folder, logger } = this.#options;
-    const stop = this.#tallies.start(this.#tallies.disk.receivedSeconds);
-    const name = `${metadata.index.toString(16).padStart(16, "0")}-${String(this.#count++)}`;
+    const stop = this.#stats.start(this.#stats.disk.receivedSeconds);
+    const name = `${metadata.index.toString(16).padStart(16, "0")}-${String(this.#nextFileNumber++)}`;
     const file = join(folder.snapshots, `${name}.snap.db`);
-    const fresh = join(folder.snapshots, `store-${name}`);
-    this.#tallies.catchUp.snapshots++;
+    const newFolder = join(folder.snapshots, `store-${name}`);
+    this.#stats.catchUp.snapshots++;
     try {
-      await receiveFile(disk, file, body, this.#meter("saving database snapshot"));
-      await this.#fill(fresh, file, metadata, onProgress);
+      await receiveFile(disk, file, body, this.#trackProgress("saving database snapshot"));
+      await this.#importSnapshot(newFolder, file, metadata, onProgress);
       stop();
       logger.info("received and saved database snapshot", { "snapshot-index": metadata.index });
-      return fresh;
+      return newFolder;
     } catch (error) {
-      await disk.remove(fresh);
+      await disk.remove(newFolder);
       if (error instanceof DiskError && error.isFull) {
         const advice =
           "not enough disk space for the leader's snapshot; this member cannot catch up until you free up disk space";
@@ -86,21 +86,21 @@ export class SnapshotInstaller {
   }
 
   /** Raft will have it installed. */
-  take(index: Index, fresh: string): void {
-    this.#taken.set(index, fresh);
+  accept(index: Index, newFolder: string): void {
+    this.#accepted.set(index, newFolder);
   }
 
   /** Raft did not want the snapshot after all. */
-  async discard(fresh: string): Promise<void> {
-    await this.#options.disk.remove(fresh);
+  async discard(newFolder: string): Promise<void> {
+    await this.#options.disk.remove(newFolder);
   }
 
   /** Raft may have taken a snapshot only as a proof that entries are committed: then nobody installs it. */
-  async discardOvertaken(applied: Index): Promise<void> {
-    for (const [index, fresh] of this.#taken) {
+  async discardObsolete(applied: Index): Promise<void> {
+    for (const [index, newFolder] of this.#accepted) {
       if (index > applied) continue;
-      this.#taken.delete(index);
-      await this.discard(fresh);
+      this.#accepted.delete(index);
+      await this.discard(newFolder);
     }
   }
 
@@ -111,17 +111,17 @@ export class SnapshotInstaller {
   async install(snapshot: Snapshot, replica: Replica): Promise<void> {
     const { disk, folder, machine: options, openStore, workQueue, logger, onFailure } = this.#options;
     const { index, confState } = snapshot.metadata;
-    const fresh = this.#taken.get(index);
-    assert(fresh !== undefined, "the database of a snapshot is received before raft takes its message");
-    this.#taken.delete(index);
-    const place = storeFolder(folder, index);
-    await disk.remove(place);
-    await disk.rename(fresh, place);
+    const newFolder = this.#accepted.get(index);
+    assert(newFolder !== undefined, "the database of a snapshot is received before raft takes its message");
+    this.#accepted.delete(index);
+    const targetFolder = storeFolder(folder, index);
+    await disk.remove(targetFolder);
+    await disk.rename(newFolder, targetFolder);
     await disk.syncFolder(folder.member);
     const old = { store: replica.store, folder: replica.storeFolder };
-    const store = await openStore(place);
+    const store = await openStore(targetFolder);
     const machine = new StateMachine(options);
-    const onLoaded = this.#meter("loading database snapshot");
+    const onLoaded = this.#trackProgress("loading database snapshot");
     const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
     await loadStore(metered, machine, (work) => workQueue.run(work));
     warnOfUnreadableNames(machine, logger);
@@ -130,7 +130,7 @@ export class SnapshotInstaller {
       machine.indexMemory.setCausedAlarm(true);
     replica.machine = machine;
     replica.store = store;
-    replica.storeFolder = place;
+    replica.storeFolder = targetFolder;
     replica.confState = confState;
     this.#retire(old.store, old.folder).catch(onFailure);
     logger.info("applied snapshot", { "snapshot-index": index, "current-revision": machine.mvcc.currentRevision });
@@ -139,24 +139,29 @@ export class SnapshotInstaller {
   /** Reads that began before may still be going on in the old store. */
   async #retire(store: Store, path: string): Promise<void> {
     const { disk, readers } = this.#options;
-    await Promise.all(readers.map((pins) => pins.earlierReleased()));
+    await Promise.all(readers.map((pins) => pins.waitForExistingPins()));
     await store.close();
     await disk.remove(path);
   }
 
   /** Counts and logs the progress of one phase. */
-  #meter(message: string): (bytes: number) => void {
+  #trackProgress(message: string): (bytes: number) => void {
     const log = progressLog(this.#options.logger, message);
     return (bytes) => {
-      this.#tallies.catchUp.bytes += bytes;
+      this.#stats.catchUp.bytes += bytes;
       log(bytes);
     };
   }
 
-  async #fill(fresh: string, file: string, metadata: SnapshotMetadata, onProgress?: () => void): Promise<void> {
+  async #importSnapshot(
+    newFolder: string,
+    file: string,
+    metadata: SnapshotMetadata,
+    onProgress?: () => void,
+  ): Promise<void> {
     const { disk, folder, openStore, mark } = this.#options;
-    const onImported = this.#meter("importing database snapshot");
-    const store = meteredStore(await openStore(fresh), (_, bytes) => {
+    const onImported = this.#trackProgress("importing database snapshot");
+    const store = meteredStore(await openStore(newFolder), (_, bytes) => {
       onImported(bytes);
       onProgress?.();
     });
@@ -170,13 +175,13 @@ export class SnapshotInstaller {
         },
         // The message says where in the log this state belongs at least; etcd's database may be a little further.
         finish: () => positionRows({ ...metadata, index }),
-        sync: (write) => this.#tallies.timed(this.#tallies.disk.receivedSyncSeconds, write),
+        sync: (write) => this.#stats.timed(this.#stats.disk.receivedSyncSeconds, write),
       });
     } finally {
       await database.close();
       await store.close();
     }
-    await writeStoreMark(disk, fresh, { ...mark, bornAt: index, walFolder: folder.wal });
+    await writeStoreIdentity(disk, newFolder, { ...mark, bornAt: index, walFolder: folder.wal });
   }
 }
 
@@ -191,10 +196,10 @@ async function receiveFile(
   const file = await disk.open(path, "create");
   try {
     let position = 0;
-    for await (const piece of body) {
-      await file.write([piece], position);
-      position += piece.length;
-      onWritten(piece.length);
+    for await (const chunk of body) {
+      await file.write([chunk], position);
+      position += chunk.length;
+      onWritten(chunk.length);
     }
   } finally {
     await file.close();

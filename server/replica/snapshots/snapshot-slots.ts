@@ -20,17 +20,17 @@ interface Slot extends Origin {
  * Snapshots for followers bypass it, so they never queue behind clients.
  */
 export class SnapshotSlots {
-  readonly #taken = new Set<Slot>();
+  readonly #active = new Set<Slot>();
   readonly #waiting = new FairQueue<Slot>();
 
   /** Resolves with a function that gives the slot back. Fault: canceled, if the reader leaves while it waits. */
-  take(reader: SnapshotReader): Promise<() => void> {
+  acquire(reader: SnapshotReader): Promise<() => void> {
     return new Promise((resolve, reject) => {
-      const giveBack = (): void => {
-        this.#taken.delete(slot);
+      const release = (): void => {
+        this.#active.delete(slot);
         this.#admit();
       };
-      const slot: Slot = { host: reader.host, connection: reader.connection, begin: () => resolve(giveBack) };
+      const slot: Slot = { host: reader.host, connection: reader.connection, begin: () => resolve(release) };
       this.#waiting.add(slot);
       reader.onFinished(() => {
         if (this.#waiting.delete(slot)) reject(new DomainError("canceled"));
@@ -40,17 +40,17 @@ export class SnapshotSlots {
   }
 
   #admit(): void {
-    while (this.#taken.size < MAX_CLIENT_SNAPSHOTS) {
+    while (this.#active.size < MAX_CLIENT_SNAPSHOTS) {
       const next = this.#waiting.take((slot) => this.#isWithinShare(slot));
       if (!next) return;
-      this.#taken.add(next);
+      this.#active.add(next);
       next.begin();
     }
   }
 
   #isWithinShare({ host, connection }: Slot): boolean {
-    const ofHost = [...this.#taken].filter((slot) => slot.host === host);
-    const ofConnection = ofHost.filter((slot) => slot.connection === connection);
-    return ofHost.length < MAX_PER_HOST && ofConnection.length < MAX_PER_CONNECTION;
+    const hostSlots = [...this.#active].filter((slot) => slot.host === host);
+    const connectionSlots = hostSlots.filter((slot) => slot.connection === connection);
+    return hostSlots.length < MAX_PER_HOST && connectionSlots.length < MAX_PER_CONNECTION;
   }
 }

@@ -1,16 +1,16 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import { ScanCutError } from "../../backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../backend/scan-cut-error.ts";
 import type { StoreRow, StoreScan } from "../../backend/store.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import { V2Store } from "../../cluster/v2-store.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
 import type { DatabaseLayout } from "../../snapshot/bbolt-writer.ts";
-import { databaseBytes, databasePieces, layOutDatabase, type RowSlices } from "../../snapshot/database-stream.ts";
+import { databaseBytes, databaseChunks, layOutDatabase, type RowSlices } from "../../snapshot/database-stream.ts";
 import { LayoutOverflowError, reservedLayout } from "../../snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
-import { NodeTallies } from "../node-tallies.ts";
+import { NodeStats } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
 import { readAhead } from "../../volume/read-ahead.ts";
 import type { Replica } from "../../volume/replica.ts";
@@ -35,7 +35,7 @@ export interface SnapshotSourceOptions {
   readonly views: Pins;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
 }
 
 /**
@@ -45,24 +45,24 @@ export interface SnapshotSourceOptions {
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   readonly #slots = new SnapshotSlots();
   /** False once the store has held records that the key index does not know. */
   #trustsTotals = true;
 
   constructor(options: SnapshotSourceOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
   }
 
   /** For a client, which waits for its turn. Fault: canceled, once it is not wanted any more. */
   async takeForClient(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
-    const leave = await this.#slots.take(reader);
+    const releaseSlot = await this.#slots.acquire(reader);
     try {
-      const taken = await this.take(isWanted);
-      return { ...taken, release: () => taken.release().finally(leave) };
+      const snapshot = await this.take(isWanted);
+      return { ...snapshot, release: () => snapshot.release().finally(releaseSlot) };
     } catch (error) {
-      leave();
+      releaseSlot();
       throw error;
     }
   }
@@ -71,7 +71,7 @@ export class SnapshotSource {
   async take(isWanted = (): boolean => true): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
     const { replica, flusher, views, logger } = this.#options;
-    const stop = this.#tallies.start(this.#tallies.disk.snapshotSeconds);
+    const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
     // Opened before another flush can begin: the view is exactly what this one has written.
     const { position, totals, scan } = await flusher.flushAnd((written) => ({
       position: written,
@@ -86,17 +86,17 @@ export class SnapshotSource {
     };
     try {
       const v2Store = new V2Store();
-      const reserves = this.#trustsTotals && totals.bytes > SLICE_BYTES;
-      const rows = reserves ? this.#withoutRecords(scan, isWanted) : this.#rowsOf(scan, isWanted);
-      const counted = await layOutDatabase(BUCKETS, loadedInto(v2Store, rows));
-      const layout = reserves ? reservedLayout(counted, totals) : counted;
+      const usesTotals = this.#trustsTotals && totals.bytes > SLICE_BYTES;
+      const rows = usesTotals ? this.#readRowsExceptRecords(scan, isWanted) : this.#readRows(scan, isWanted);
+      const countedLayout = await layOutDatabase(BUCKETS, copyIntoV2Store(v2Store, rows));
+      const layout = usesTotals ? reservedLayout(countedLayout, totals) : countedLayout;
       const sizeBytes = databaseBytes(layout);
       logger.info("sending database snapshot", { size: sizeBytes, index: position.index });
       return {
         position,
         sizeBytes,
         data: v2Store.encode(),
-        read: () => this.#pieces(layout, this.#rowsOf(scan, isWanted)),
+        read: () => this.#chunks(layout, this.#readRows(scan, isWanted)),
         release,
       };
     } catch (error) {
@@ -105,10 +105,10 @@ export class SnapshotSource {
     }
   }
 
-  async *#pieces(layout: DatabaseLayout, rows: RowSlices): AsyncGenerator<Uint8Array> {
+  async *#chunks(layout: DatabaseLayout, rows: RowSlices): AsyncGenerator<Uint8Array> {
     try {
-      for await (const piece of databasePieces(layout, BUCKETS, rows)) {
-        yield piece;
+      for await (const chunk of databaseChunks(layout, BUCKETS, rows)) {
+        yield chunk;
         // The unused pages at the end need no read, so nothing else would end the iteration.
         await this.#options.workQueue.next();
       }
@@ -118,21 +118,21 @@ export class SnapshotSource {
       this.#options.logger.warn(
         "the store has more records than the key index; the next snapshot will count them first",
       );
-      throw new ScanCutError();
+      throw new ScanAbortedError();
     }
   }
 
-  async *#withoutRecords(scan: StoreScan, isWanted: () => boolean): RowSlices {
-    for await (const rows of this.#rowsOf(scan, isWanted)) {
-      const before = rows.filter(({ bucket }) => bucket < "key");
-      yield before;
-      if (before.length < rows.length) break;
+  async *#readRowsExceptRecords(scan: StoreScan, isWanted: () => boolean): RowSlices {
+    for await (const rows of this.#readRows(scan, isWanted)) {
+      const leadingRows = rows.filter(({ bucket }) => bucket < "key");
+      yield leadingRows;
+      if (leadingRows.length < rows.length) break;
     }
-    yield* this.#rowsOf(scan, isWanted, bucketRange("key").to);
+    yield* this.#readRows(scan, isWanted, bucketRange("key").to);
   }
 
   /** Yields the rows of the view, one slice per event-loop iteration, for as long as they are wanted. */
-  async *#rowsOf(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowSlices {
+  async *#readRows(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowSlices {
     scan.rewind(from);
     for await (const rows of readAhead(scan, SLICE_BYTES)) {
       if (!isWanted()) throw new DomainError("canceled");
@@ -146,7 +146,7 @@ function snapshotRow([storeKey, value]: StoreRow): SnapshotRow {
   return { bucket, key, value };
 }
 
-async function* loadedInto(
+async function* copyIntoV2Store(
   v2Store: V2Store,
   slices: AsyncIterable<readonly SnapshotRow[]>,
 ): AsyncGenerator<readonly SnapshotRow[]> {

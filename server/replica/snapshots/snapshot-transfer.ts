@@ -1,4 +1,4 @@
-import { ScanCutError } from "../../backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../backend/scan-cut-error.ts";
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { AppliedIndex } from "../applied-index.ts";
@@ -11,17 +11,17 @@ import type { Replica } from "../../volume/replica.ts";
 import type { ApplyQueue } from "../apply-queue.ts";
 import type { Compactor } from "../store/compactor.ts";
 import type { LocalSnapshotter } from "./local-snapshotter.ts";
-import type { NodeTallies } from "../node-tallies.ts";
+import type { NodeStats } from "../node-tallies.ts";
 import type { SnapshotInstaller } from "./snapshot-installer.ts";
 import type { SnapshotSource } from "./snapshot-source.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { Watchers } from "../store/watchers.ts";
 
 /** How long a leader waits for the answer that its database has no room: less than after what it gives up by itself. */
-const NO_ROOM_PAUSE_MS = 10_000;
+const DISK_FULL_DELAY_MS = 10_000;
 
 /** The parts of a member that a snapshot passes, or that have to stand still for one. */
-export interface SnapshotParts {
+export interface SnapshotComponents {
   readonly applied: AppliedIndex;
   readonly localSnapshotter: LocalSnapshotter;
   readonly snapshots: SnapshotSource;
@@ -29,11 +29,11 @@ export interface SnapshotParts {
   readonly flusher: StoreFlusher;
   readonly watchers: Watchers;
   readonly compactor: Compactor;
-  readonly tallies: NodeTallies;
+  readonly stats: NodeStats;
 }
 
 export interface SnapshotTransferOptions {
-  readonly state: SnapshotParts;
+  readonly state: SnapshotComponents;
   readonly replica: Replica;
   readonly clock: Clock;
   readonly log: Pick<Log, "addMember" | "removeMember">;
@@ -60,11 +60,14 @@ export class SnapshotTransfer implements Pick<
 
   async offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined> {
     try {
-      const taken = await this.#options.state.snapshots.take(isWanted);
-      const { index, term, confState } = taken.position;
-      return { ...taken, metadata: { index, term, confState: must(confState, "an applied log has a configuration") } };
+      const snapshot = await this.#options.state.snapshots.take(isWanted);
+      const { index, term, confState } = snapshot.position;
+      return {
+        ...snapshot,
+        metadata: { index, term, confState: must(confState, "an applied log has a configuration") },
+      };
     } catch (error) {
-      if (error instanceof ScanCutError || isCanceled(error)) return undefined;
+      if (error instanceof ScanAbortedError || isCanceled(error)) return undefined;
       throw error;
     }
   }
@@ -75,17 +78,17 @@ export class SnapshotTransfer implements Pick<
     onProgress?: () => void,
   ): Promise<string> {
     const { state, replica, clock, onFailure } = this.#options;
-    await state.installer.discardOvertaken(replica.machine.consistentIndex);
+    await state.installer.discardObsolete(replica.machine.consistentIndex);
     return state.installer.receive(metadata, body, onProgress).catch(async (error: unknown) => {
       // Without room for it this member stays behind, and catches up once there is some. Its leader sends again when it hears.
-      if (error instanceof DiskError && error.isFull) await pause(clock, NO_ROOM_PAUSE_MS);
+      if (error instanceof DiskError && error.isFull) await pause(clock, DISK_FULL_DELAY_MS);
       else if (error instanceof DiskError) onFailure(error);
       throw error;
     });
   }
 
   keepSnapshot(index: number, store: string): void {
-    this.#options.state.installer.take(index, store);
+    this.#options.state.installer.accept(index, store);
   }
 
   dropSnapshot(store: string): Promise<void> {
@@ -96,7 +99,7 @@ export class SnapshotTransfer implements Pick<
   async installSnapshot(snapshot: Snapshot): Promise<void> {
     const { state, replica, applyQueue, onInstalled } = this.#options;
     const { flusher, installer, applied, localSnapshotter, watchers, compactor } = state;
-    const { consensus } = state.tallies;
+    const { consensus } = state.stats;
     consensus.snapshotsInstalling++;
     await applyQueue.pauseWhenIdle();
     await flusher.flush();
@@ -104,7 +107,7 @@ export class SnapshotTransfer implements Pick<
     await flusher.whileStopped(() => installer.install(snapshot, replica));
     applied.advanceTo(snapshot.metadata.index);
     localSnapshotter.onInstalled(snapshot.metadata.index);
-    this.#tellMembers();
+    this.#syncMembersToLog();
     watchers.onReplicaReplaced(previousRevision);
     onInstalled();
     compactor.start();
@@ -112,7 +115,7 @@ export class SnapshotTransfer implements Pick<
     consensus.snapshotsInstalling--;
   }
 
-  #tellMembers(): void {
+  #syncMembersToLog(): void {
     const { replica, log } = this.#options;
     const { membership } = replica.machine;
     for (const member of membership.members) log.addMember(member);

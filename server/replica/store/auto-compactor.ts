@@ -2,7 +2,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Leadership } from "../leadership.ts";
-import type { Asker } from "../proposals.ts";
+import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../volume/replica.ts";
 
@@ -23,7 +23,7 @@ export interface AutoCompactorOptions {
   readonly leadership: Leadership;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly propose: (command: Command, caller?: undefined, asker?: Asker) => Promise<unknown>;
+  readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
 }
 
 /**
@@ -35,17 +35,17 @@ export class AutoCompactor {
   readonly #timer: Timer;
   /** Oldest first: what the revision was at earlier samples. */
   readonly #samples: Revision[] = [];
-  #last: Revision = 0;
-  #lastMs: number;
+  #lastCompactedRevision: Revision = 0;
+  #lastCompactionMs: number;
 
   constructor(options: AutoCompactorOptions) {
     this.#options = options;
     const { policy, clock } = options;
-    this.#lastMs = clock.monotonicMs();
+    this.#lastCompactionMs = clock.monotonicMs();
     const stepMs = policy.mode === "revision" ? REVISION_CHECK_MS : Math.min(policy.retentionMs, HOUR_MS) / SAMPLES;
     this.#timer = clock.every(stepMs, () => {
-      if (policy.mode === "revision") this.#keepRevisions(policy.retention);
-      else this.#keepTime(policy.retentionMs, stepMs);
+      if (policy.mode === "revision") this.#compactByRevision(policy.retention);
+      else this.#compactByTime(policy.retentionMs, stepMs);
     });
   }
 
@@ -53,28 +53,28 @@ export class AutoCompactor {
     this.#timer.cancel();
   }
 
-  #keepRevisions(retention: number): void {
+  #compactByRevision(retention: number): void {
     this.#compact(this.#options.replica.machine.mvcc.currentRevision - retention);
   }
 
-  #keepTime(retentionMs: number, stepMs: number): void {
+  #compactByTime(retentionMs: number, stepMs: number): void {
     const { replica, clock } = this.#options;
     this.#samples.push(replica.machine.mvcc.currentRevision);
     if (this.#samples.length > Math.ceil(retentionMs / stepMs) + 1) this.#samples.splice(0, 1);
-    const isDue = clock.monotonicMs() - this.#lastMs >= SAMPLES * stepMs;
+    const isDue = clock.monotonicMs() - this.#lastCompactionMs >= SAMPLES * stepMs;
     const [oldest] = this.#samples;
     if (!isDue || oldest === undefined || this.#samples.length <= Math.ceil(retentionMs / stepMs)) return;
-    this.#lastMs = clock.monotonicMs();
+    this.#lastCompactionMs = clock.monotonicMs();
     this.#compact(oldest);
   }
 
   #compact(revision: Revision): void {
     const { propose, logger, leadership } = this.#options;
     // A follower only remembers: it may lead the next time.
-    if (!leadership.isInOffice || revision <= 1 || revision === this.#last) return;
-    propose({ compaction: { revision: BigInt(revision) } }, undefined, leadership.asker).then(
+    if (!leadership.isConfirmedLeader || revision <= 1 || revision === this.#lastCompactedRevision) return;
+    propose({ compaction: { revision: BigInt(revision) } }, undefined, leadership.context).then(
       () => {
-        this.#last = revision;
+        this.#lastCompactedRevision = revision;
         logger.info("completed auto compaction", { revision });
       },
       (error: unknown) => {

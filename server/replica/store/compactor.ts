@@ -4,8 +4,8 @@ import type { Revision } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Hashing } from "../integrity/hashing.ts";
-import { NodeTallies } from "../node-tallies.ts";
-import { nextTurn, pause } from "../../ports/pause.ts";
+import { NodeStats } from "../node-tallies.ts";
+import { nextIteration, pause } from "../../ports/pause.ts";
 import type { Pins } from "./pins.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
@@ -28,7 +28,7 @@ export interface CompactorOptions {
   readonly batchLimit: number;
   readonly pauseMs: number;
   readonly onFailure: (error: unknown) => void;
-  readonly tallies?: NodeTallies | undefined;
+  readonly stats?: NodeStats | undefined;
 }
 
 /**
@@ -37,14 +37,14 @@ export interface CompactorOptions {
  */
 export class Compactor {
   readonly #options: CompactorOptions;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   #isRunning = false;
   #bytesUnderViews = 0;
   #waiters: { readonly revision: Revision; readonly resolve: () => void }[] = [];
 
   constructor(options: CompactorOptions) {
     this.#options = options;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
   }
 
   /** Whether a compaction is waiting for a snapshot or a hash to be read, which can take any time. */
@@ -80,22 +80,22 @@ export class Compactor {
       const [job] = replica.machine.mvcc.compactionJobs;
       // Also where a snapshot has taken the place of the state, which knows nothing of the compactions that were due.
       hashing.onCompactionHashed();
-      this.#tellFinished(job?.revision ?? Infinity);
+      this.#notifyFinished(job?.revision ?? Infinity);
       if (!job) break;
       await this.#compact(job);
     }
     this.#isRunning = false;
   }
 
-  #tellFinished(next: Revision): void {
+  #notifyFinished(nextRevision: Revision): void {
     for (const waiter of this.#waiters.splice(0)) {
-      if (waiter.revision < next) waiter.resolve();
+      if (waiter.revision < nextRevision) waiter.resolve();
       else this.#waiters.push(waiter);
     }
   }
 
   /** Counts rows that are about to be deleted under open views. Says whether those views have to end first. */
-  #exceedsViews(rows: readonly KeyVersion[]): boolean {
+  #exceedsViewLimit(rows: readonly KeyVersion[]): boolean {
     this.#bytesUnderViews = this.#options.views.count === 0 ? 0 : this.#bytesUnderViews + recordBytes(rows);
     if (this.#bytesUnderViews <= MAX_BYTES_UNDER_VIEWS) return false;
     this.#bytesUnderViews = 0;
@@ -107,8 +107,8 @@ export class Compactor {
     const startMs = clock.monotonicMs();
     const { machine } = replica;
     // Reads that began before the compaction may still name rows that go. The answers to the entries just before it begin in this turn.
-    await nextTurn(clock);
-    await pins.earlierReleased();
+    await nextIteration(clock);
+    await pins.waitForExistingPins();
     if (replica.machine !== machine) return;
     // What HashKV at exactly this revision gives from now on, with the compaction before this one.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
@@ -117,11 +117,11 @@ export class Compactor {
     this.#options.hashing.onCompactionHashed();
     let deleted = 0;
     let sincePause = 0;
-    const { compaction } = this.#tallies;
+    const { compaction } = this.#stats;
     let sliceStartMs = clock.monotonicMs();
     for (const rows of machine.mvcc.compactionSlices(job)) {
       compaction.indexPauseMs.observe(clock.monotonicMs() - sliceStartMs);
-      if (this.#exceedsViews(rows)) await this.#options.views.earlierReleased();
+      if (this.#exceedsViewLimit(rows)) await this.#options.views.waitForExistingPins();
       if (replica.machine !== machine) return;
       const indexedMs = clock.monotonicMs();
       machine.mvcc.deleteRows(rows);

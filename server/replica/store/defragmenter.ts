@@ -3,7 +3,7 @@ import { ALL_BUCKETS } from "../../backend/buckets.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { NodeTallies } from "../node-tallies.ts";
+import { NodeStats } from "../node-tallies.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 
@@ -19,7 +19,7 @@ export class Defragmenter {
   readonly #flusher: StoreFlusher;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   #failedMs = -Infinity;
 
   constructor(options: {
@@ -27,13 +27,13 @@ export class Defragmenter {
     readonly flusher: StoreFlusher;
     readonly clock: Clock;
     readonly logger: Logger;
-    readonly tallies?: NodeTallies | undefined;
+    readonly stats?: NodeStats | undefined;
   }) {
     this.#replica = options.replica;
     this.#flusher = options.flusher;
     this.#clock = options.clock;
     this.#logger = options.logger;
-    this.#tallies = options.tallies ?? new NodeTallies();
+    this.#stats = options.stats ?? new NodeStats();
   }
 
   get hasFailedRecently(): boolean {
@@ -41,10 +41,10 @@ export class Defragmenter {
   }
 
   async run(): Promise<void> {
-    const { disk } = this.#tallies;
+    const { disk } = this.#stats;
     disk.defragsRunning++;
     try {
-      await this.#tallies.timed(disk.defragSeconds, () => this.#run());
+      await this.#stats.timed(disk.defragSeconds, () => this.#run());
       this.#failedMs = -Infinity;
     } catch (error) {
       this.#failedMs = this.#clock.monotonicMs();
@@ -57,7 +57,7 @@ export class Defragmenter {
   async #run(): Promise<void> {
     const startMs = this.#clock.monotonicMs();
     const { machine, store } = this.#replica;
-    const before = machine.sizes.dbSize;
+    const sizeBefore = machine.sizes.dbSize;
     await this.#flusher.flush();
     await store.compact(ALL_BUCKETS).catch((error: unknown) => {
       // A snapshot has put a store without gaps in its place, and closed this one.
@@ -71,7 +71,7 @@ export class Defragmenter {
     machine.defragment();
     await this.#flusher.flushForRequest();
     this.#logger.info("finished defragmenting directory", {
-      "current-db-size-bytes-diff": machine.sizes.dbSize - before,
+      "current-db-size-bytes-diff": machine.sizes.dbSize - sizeBefore,
       "current-db-size-bytes": machine.sizes.dbSize,
       "current-db-size-in-use-bytes": machine.sizes.dbSizeInUse,
       took: `${(this.#clock.monotonicMs() - startMs).toFixed(1)}ms`,

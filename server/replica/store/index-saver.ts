@@ -18,13 +18,13 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 /** Keys that are put on pages in one turn of the event loop. */
 const SLICE_KEYS = 1000;
 /** To look at a key that has not changed takes this part of the time. */
-const LOOK_SHARE = 1 / 32;
+const UNCHANGED_KEY_COST = 1 / 32;
 /** This part of the records may be unsaved. A start takes five times as long for each of them as for one on a page. */
 const UNSAVED_SHARE = 1 / 32;
 /** Pages may hold so many times the records that there are. */
 const MAX_GROWTH = 1.5;
 /** Before a whole index that a compaction asks for, and after a failure: whoever compacts every second does not have one saved every second. */
-const REST_MS = 10_000;
+const COOLDOWN_MS = 10_000;
 
 export interface IndexSaverOptions {
   readonly replica: Replica;
@@ -33,11 +33,11 @@ export interface IndexSaverOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** With fewer records a start is quick without it; a quarter as many new ones are added to it, at least. */
-  readonly leastRecords: number;
+  readonly minRecords: number;
   readonly onFailure: (error: unknown) => void;
 }
 
-type Outcome = "saved" | "added" | "given up";
+type Outcome = "saved" | "added" | "aborted";
 
 /**
  * Saves the in-memory key index to the store in the background, and appends to it as writes arrive. The next start
@@ -47,7 +47,7 @@ export class IndexSaver {
   readonly #options: IndexSaverOptions;
   #isRunning = false;
   #isStopped = false;
-  #last: Outcome | undefined;
+  #lastOutcome: Outcome | undefined;
   #lastMs = 0;
 
   constructor(options: IndexSaverOptions) {
@@ -57,17 +57,17 @@ export class IndexSaver {
   /** To be called after applying. */
   onApplied(): void {
     if (this.#isRunning || this.#isStopped) return;
-    const { replica, clock, leastRecords, onFailure } = this.#options;
-    const { unsavedRecords, records, isSavedIndexOvertaken } = replica.machine.mvcc;
-    if (records < leastRecords) return;
-    const rests = this.#last === "given up" || (isSavedIndexOvertaken && this.#last !== undefined);
-    if (rests && clock.monotonicMs() < this.#lastMs + REST_MS) return;
-    if (!isSavedIndexOvertaken && unsavedRecords < Math.max(leastRecords / 4, records * UNSAVED_SHARE)) return;
+    const { replica, clock, minRecords, onFailure } = this.#options;
+    const { unsavedRecords, records, isSavedIndexObsolete } = replica.machine.mvcc;
+    if (records < minRecords) return;
+    const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
+    if (needsCooldown && clock.monotonicMs() < this.#lastMs + COOLDOWN_MS) return;
+    if (!isSavedIndexObsolete && unsavedRecords < Math.max(minRecords / 4, records * UNSAVED_SHARE)) return;
     this.#isRunning = true;
     this.#save().then(
       (outcome) => {
         this.#isRunning = false;
-        this.#last = outcome;
+        this.#lastOutcome = outcome;
         this.#lastMs = clock.monotonicMs();
       },
       (error: unknown) => {
@@ -86,13 +86,13 @@ export class IndexSaver {
     const { compactRevision } = machine.mvcc;
     const isInvalid = (): boolean =>
       this.#isStopped || this.#options.replica.machine !== machine || machine.mvcc.compactRevision !== compactRevision;
-    if (machine.mvcc.compactionJobs.length > 0) return "given up";
+    if (machine.mvcc.compactionJobs.length > 0) return "aborted";
     try {
       return await this.#write(machine, store, isInvalid);
     } catch (error) {
       // The store is closed when another one takes its place.
       if (!isInvalid()) throw error;
-      return "given up";
+      return "aborted";
     }
   }
 
@@ -100,25 +100,25 @@ export class IndexSaver {
     const { flusher, workQueue, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { currentRevision: revision, compactRevision, unsavedRecords, records } = mvcc;
-    const before = await readSavedIndexHead(store);
-    const isAdded = before !== undefined && canBeAddedTo(before, { compactRevision, unsavedRecords, records });
-    const base = isAdded ? before : emptyHead(before, compactRevision);
+    const previous = await readSavedIndexHead(store);
+    const isAppend = previous !== undefined && canAppendTo(previous, { compactRevision, unsavedRecords, records });
+    const base = isAppend ? previous : emptyHead(previous, compactRevision);
     let { pages } = base;
-    for (const page of pagesOf(mvcc.index, lessor, base.revision, revision)) {
+    for (const page of buildPages(mvcc.index, lessor, base.revision, revision)) {
       if (page) {
-        if (!(await store.hasRoomFor(page.length))) return "given up";
+        if (!(await store.hasFreeSpace(page.length))) return "aborted";
         await store.write([{ key: pageKey(base.place, pages++), value: page }], { sync: true });
       } else await workQueue.next();
-      if (isInvalid()) return "given up";
+      if (isInvalid()) return "aborted";
     }
     // What the pages say of leases may be newer than the revision: the store has to be as far.
     await flusher.flush();
-    if (isInvalid()) return "given up";
-    const head = { ...base, pages, revision, records: isAdded ? base.records + unsavedRecords : records };
+    if (isInvalid()) return "aborted";
+    const head = { ...base, pages, revision, records: isAppend ? base.records + unsavedRecords : records };
     await store.write([headRow(head)], { sync: true });
     mvcc.onIndexSaved(revision, unsavedRecords);
-    if (isAdded) return "added";
-    await store.write([...stalePages(head, before)], { sync: true });
+    if (isAppend) return "added";
+    await store.write([...stalePageDeletions(head, previous)], { sync: true });
     const took = `${(clock.monotonicMs() - startMs).toFixed(1)}ms`;
     logger.info("saved the key index", { revision, pages, took });
     return "saved";
@@ -126,21 +126,23 @@ export class IndexSaver {
 }
 
 /** Not after a compaction beyond it, which has dropped versions that no page has; nor if a start would read too many that are dropped. */
-function canBeAddedTo(
+function canAppendTo(
   head: SavedIndexHead,
-  now: Pick<Mvcc, "compactRevision" | "unsavedRecords" | "records">,
+  current: Pick<Mvcc, "compactRevision" | "unsavedRecords" | "records">,
 ): boolean {
-  return now.compactRevision <= head.revision && head.records + now.unsavedRecords <= now.records * MAX_GROWTH;
+  return (
+    current.compactRevision <= head.revision && head.records + current.unsavedRecords <= current.records * MAX_GROWTH
+  );
 }
 
 /** Where a whole index begins: in the place that the one before does not take. */
-function emptyHead(before: SavedIndexHead | undefined, compactRevision: Revision): SavedIndexHead {
-  const place = before?.place === 0 ? 1 : 0;
-  return { place, pages: 0, otherPages: before?.pages ?? 0, records: 0, revision: 0, compactRevision };
+function emptyHead(previous: SavedIndexHead | undefined, compactRevision: Revision): SavedIndexHead {
+  const location = previous?.place === 0 ? 1 : 0;
+  return { place: location, pages: 0, otherPages: previous?.pages ?? 0, records: 0, revision: 0, compactRevision };
 }
 
 /** Pages of all versions after one revision and up to another, with pauses (undefined) between. */
-function* pagesOf(
+function* buildPages(
   index: TreeIndex,
   lessor: Lessor,
   after: Revision,
@@ -155,13 +157,13 @@ function* pagesOf(
     writer.add({ key, versions, lease: lessor.leaseOf(key) });
     work += keyUnits(key.length);
   };
-  let rest: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
-  while (rest) {
+  let remaining: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
+  while (remaining) {
     // A flush could not bring the store as far as a write that is half done.
     while (lessor.isChanging) yield undefined;
-    rest = index.scan(rest, SLICE_KEYS, visit);
-    work += SLICE_KEYS * LOOK_SHARE;
-    if (writer.isFull || (!rest && !writer.isEmpty)) yield writer.take();
+    remaining = index.scan(remaining, SLICE_KEYS, visit);
+    work += SLICE_KEYS * UNCHANGED_KEY_COST;
+    if (writer.isFull || (!remaining && !writer.isEmpty)) yield writer.take();
     else if (work >= SLICE_KEYS) yield undefined;
     else continue;
     work = 0;
@@ -169,8 +171,11 @@ function* pagesOf(
 }
 
 /** Those of the index before, and what an earlier one has left behind in the place of this one. */
-function* stalePages({ place, pages }: SavedIndexHead, before: SavedIndexHead | undefined): Generator<StoreOperation> {
-  if (!before) return;
-  for (let page = 0; page < before.pages; page++) yield { key: pageKey(before.place, page), value: undefined };
-  for (let page = pages; page < before.otherPages; page++) yield { key: pageKey(place, page), value: undefined };
+function* stalePageDeletions(
+  { place: location, pages }: SavedIndexHead,
+  previous: SavedIndexHead | undefined,
+): Generator<StoreOperation> {
+  if (!previous) return;
+  for (let page = 0; page < previous.pages; page++) yield { key: pageKey(previous.place, page), value: undefined };
+  for (let page = pages; page < previous.otherPages; page++) yield { key: pageKey(location, page), value: undefined };
 }

@@ -28,7 +28,7 @@ export class Pins {
   }
 
   /** Resolves when all pins that are held now have been given back. */
-  async earlierReleased(): Promise<void> {
+  async waitForExistingPins(): Promise<void> {
     if (this.#held.size === 0) return;
     await new Promise<void>((resolve) => {
       this.#waiters.push({ held: new Set(this.#held), resolve });

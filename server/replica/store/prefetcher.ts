@@ -2,7 +2,7 @@ import { upcomingReads } from "../../apply/upcoming-reads.ts";
 import { must } from "../../base/assert.ts";
 import type { Index } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
-import { decodeHotEntry } from "../../proto/entry-codec.ts";
+import { tryFastDecodeEntry } from "../../proto/entry-codec.ts";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreReader } from "./store-reader.ts";
@@ -31,14 +31,14 @@ export class Prefetcher {
    * Loads the records for the consecutive `entries` after the one at `index`. Nothing may be applied until it resolves.
    * The records are then still the newest of their keys, so no compaction deletes them.
    */
-  async after(index: Index, entries: readonly Entry[]): Promise<void> {
+  async prefetchAfter(index: Index, entries: readonly Entry[]): Promise<void> {
     const { mvcc } = this.#replica.machine;
     const first = must(entries[0]).index;
     const ahead = entries.slice(Math.max(index, this.#examined) + 1 - first, index + 1 + MAX_ENTRIES - first);
     const versions = upcomingReads(mvcc, this.#requests(ahead));
     if (versions.length === 0) return;
     const records = await this.#reader.fetch(versions);
-    for (const [at, version] of versions.entries()) mvcc.remember(version, must(records[at]));
+    for (const [position, version] of versions.entries()) mvcc.cacheFetched(version, must(records[position]));
   }
 
   *#requests(entries: readonly Entry[]): Generator<InternalRaftRequest> {
@@ -48,7 +48,7 @@ export class Prefetcher {
       this.#examined = index;
       if (type !== EntryType.Normal || !data || data.length > MAX_ENTRY_BYTES) continue;
       bytes += data.length;
-      const request = decodeHotEntry(data);
+      const request = tryFastDecodeEntry(data);
       if (request) yield request;
     }
   }

@@ -39,11 +39,11 @@ export class RecordFetcher {
     }
     if (lookup.keys.length >= MAX_LOOKUP_RECORDS || lookup.bytes >= MAX_LOOKUP_BYTES) this.#send();
     const rows = await lookup.rows.promise;
-    return revisions.map((_, at) => must(rows[from + at], "a record that the index names is in the store"));
+    return revisions.map((_, index) => must(rows[from + index], "a record that the index names is in the store"));
   }
 
   #begin(store: Store): Lookup {
-    this.#clock.nextTurn(() => this.#send());
+    this.#clock.nextIteration(() => this.#send());
     return { store, keys: [], bytes: 0, rows: Promise.withResolvers() };
   }
 

@@ -2,9 +2,9 @@ import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { nextTurn } from "../../ports/pause.ts";
+import { nextIteration } from "../../ports/pause.ts";
 import type { RecordTotals } from "../../snapshot/reserved-layout.ts";
-import { NodeTallies } from "../node-tallies.ts";
+import { NodeStats } from "../node-tallies.ts";
 import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
 import type { Replica } from "../../volume/replica.ts";
 
@@ -19,7 +19,7 @@ export class StoreFlusher {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
-  readonly #tallies: NodeTallies;
+  readonly #stats: NodeStats;
   readonly #limits: FlushLimits;
   #timer: Timer | undefined;
   #running: Promise<unknown> | undefined;
@@ -31,13 +31,13 @@ export class StoreFlusher {
     replica: Replica,
     clock: Clock,
     onFailure: (error: unknown) => void,
-    tallies = new NodeTallies(),
+    stats = new NodeStats(),
     limits = DEFAULT_FLUSH_LIMITS,
   ) {
     this.#replica = replica;
     this.#clock = clock;
     this.#onFailure = onFailure;
-    this.#tallies = tallies;
+    this.#stats = stats;
     this.#limits = limits;
   }
 
@@ -45,12 +45,12 @@ export class StoreFlusher {
   onApplied(): void {
     if (this.#isStopped) return;
     if (this.#isFull) {
-      if (!this.#running) this.#inBackground();
+      if (!this.#running) this.#flushInBackground();
       return;
     }
     this.#timer ??= this.#clock.after(this.#limits.intervalMs, () => {
       this.#timer = undefined;
-      if (!this.#running) this.#inBackground();
+      if (!this.#running) this.#flushInBackground();
     });
   }
 
@@ -92,9 +92,9 @@ export class StoreFlusher {
   /**
    * Like `flush`, but calls `look` before another flush can start, so a scan opened there shows exactly that position.
    */
-  async flushAnd<T>(look: (position: AppliedPosition) => T): Promise<T> {
+  async flushAnd<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
     while (this.#running) await this.#running;
-    const writing = this.#write().then(look);
+    const writing = this.#write().then(onFlushed);
     this.#running = writing;
     try {
       return await writing;
@@ -131,7 +131,7 @@ export class StoreFlusher {
     return buffer.bytes >= this.#limits.bytes || buffer.activeRows >= this.#limits.rows;
   }
 
-  #inBackground(): void {
+  #flushInBackground(): void {
     this.flush().then(
       () => {
         if (this.#isFull) this.onApplied();
@@ -145,13 +145,13 @@ export class StoreFlusher {
     const position = { index: machine.consistentIndex, term: machine.term, confState };
     const revision = machine.mvcc.currentRevision;
     const { rows, bytes } = machine.sizes;
-    const { disk } = this.#tallies;
-    const stop = this.#tallies.start(disk.commitSeconds);
+    const { disk } = this.#stats;
+    const stop = this.#stats.start(disk.commitSeconds);
     const sealing = machine.seal(position);
     let step = sealing.next();
-    for (; step.done !== true; step = sealing.next()) await nextTurn(this.#clock);
+    for (; step.done !== true; step = sealing.next()) await nextIteration(this.#clock);
     const operations = step.value;
-    await this.#tallies.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
+    await this.#stats.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
     machine.buffer.flushed();
     stop();
     this.#flushedRevision = revision;

@@ -1,31 +1,31 @@
 import { DomainError } from "../../base/domain-error.ts";
-import { made, type Deferred } from "../../mvcc/deferred.ts";
+import { resolveDeferred, type Deferred } from "../../mvcc/deferred.ts";
 import { SMALL_RESPONSE_BYTES } from "../../memory/limits.ts";
-import type { Fetching, Needs } from "../../mvcc/fetching.ts";
+import type { Fetching, FetchRequest } from "../../mvcc/fetching.ts";
 import type { RevisionKey } from "../../backend/revision.ts";
 import type { ResponseBudget } from "../../memory/response-budget.ts";
 import type { Pins } from "./pins.ts";
 import type { RecordFetcher } from "./record-fetcher.ts";
-import type { Asker } from "../proposals.ts";
+import type { RequestContext } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** A group of reads that pins the store. They see the same data as long as they read at the same revision. */
 export interface HeldReads {
-  run<T>(work: Fetching<T>, asker?: Asker): Promise<T>;
+  run<T>(work: Fetching<T>, context?: RequestContext): Promise<T>;
   /** Whether a compaction or a snapshot installation is waiting for pins to be released. */
-  isInTheWay(): boolean;
+  isBlockingOthers(): boolean;
   /** Releases the pin, so that compactions and snapshot installations can continue. */
   release(): void;
 }
 
 /** The context in which a read continues. */
-interface Reading {
+interface ReadState {
   readonly store: Store;
-  readonly asker: Asker | undefined;
+  readonly context: RequestContext | undefined;
   /** Waits for response memory. Undefined if the reader has already reserved it. */
-  readonly claim?: (bytes: number) => Promise<void>;
+  readonly reserve?: (bytes: number) => Promise<void>;
 }
 
 /**
@@ -51,14 +51,14 @@ export class StoreReader {
    * Runs a read to completion. Returns synchronously if the read is short and its data is in memory. Rejects with
    * "canceled" once `asker` is canceled, because thousands of abandoned reads would fill the memory.
    */
-  run<T>(work: Fetching<T>, asker?: Asker): T | Promise<T> {
+  run<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
     // Even small responses add up if the client does not read them.
-    const wait = asker?.consumer?.isBehind === true ? this.makeRoom(asker, SMALL_RESPONSE_BYTES) : undefined;
-    return wait ? wait.then(() => this.#begin(work, asker)) : this.#begin(work, asker);
+    const wait = context?.consumer?.isBehind === true ? this.reserveMemory(context, SMALL_RESPONSE_BYTES) : undefined;
+    return wait ? wait.then(() => this.#begin(work, context)) : this.#begin(work, context);
   }
 
   /** Reserves memory for a response. Returns undefined if it is available immediately, and a promise otherwise. */
-  makeRoom({ consumer, isDone }: Asker, bytes: number): Promise<void> | undefined {
+  reserveMemory({ consumer, isDone }: RequestContext, bytes: number): Promise<void> | undefined {
     if (!consumer) return undefined;
     if (isDone !== true) return this.#budget.reserve(consumer, bytes);
     this.#budget.count(consumer, bytes);
@@ -66,14 +66,14 @@ export class StoreReader {
     return consumer.memory?.isClosed === true ? Promise.reject(new DomainError("canceled")) : undefined;
   }
 
-  #begin<T>(work: Fetching<T>, asker: Asker | undefined): T | Promise<T> {
+  #begin<T>(work: Fetching<T>, context: RequestContext | undefined): T | Promise<T> {
     const step = work.next();
-    return step.done ? step.value : this.#goOn(work, step, asker);
+    return step.done ? step.value : this.#continueRead(work, step, context);
   }
 
   /** Builds the response of an applied entry, and fetches the stored values that it needs, such as `prev_kv`. */
-  resolve<T>(deferred: Deferred<T>, asker?: Asker): T | Promise<T> {
-    return "value" in deferred ? deferred.value : this.run(made(deferred), asker);
+  resolve<T>(deferred: Deferred<T>, context?: RequestContext): T | Promise<T> {
+    return "value" in deferred ? deferred.value : this.run(resolveDeferred(deferred), context);
   }
 
   /** Starts a group of reads. The current revisions stay readable until the group is released. */
@@ -82,8 +82,8 @@ export class StoreReader {
     const { store } = this.#replica;
     return {
       release,
-      isInTheWay: () => this.#pins.isAwaited,
-      run: async (work, asker) => this.#drive(work, work.next(), { store, asker }),
+      isBlockingOthers: () => this.#pins.isAwaited,
+      run: async (work, context) => this.#drive(work, work.next(), { store, context }),
     };
   }
 
@@ -96,12 +96,16 @@ export class StoreReader {
    * Continues a read that has yielded. A pin keeps the records that it has asked for, or will ask for, in the store. It
    * keeps using that store even if a snapshot replaces it.
    */
-  async #goOn<T>(work: Fetching<T>, first: IteratorResult<Needs, T>, asker: Asker | undefined): Promise<T> {
+  async #continueRead<T>(
+    work: Fetching<T>,
+    first: IteratorResult<FetchRequest, T>,
+    context: RequestContext | undefined,
+  ): Promise<T> {
     const { store, machine } = this.#replica;
     const { compactRevision } = machine.mvcc;
     let unpin = this.#pins.pin();
-    const claim = async (bytes: number): Promise<void> => {
-      const wait = asker && this.makeRoom(asker, bytes);
+    const reserve = async (bytes: number): Promise<void> => {
+      const wait = context && this.reserveMemory(context, bytes);
       if (!wait) return;
       // Unpin while waiting, so that a slow client cannot block a compaction. If one runs meanwhile, the read fails.
       unpin();
@@ -114,25 +118,29 @@ export class StoreReader {
         throw new DomainError("too-many-requests");
     };
     try {
-      return await this.#drive(work, first, { store, asker, claim });
+      return await this.#drive(work, first, { store, context, reserve });
     } finally {
       unpin();
     }
   }
 
-  async #drive<T>(work: Fetching<T>, first: IteratorResult<Needs, T>, { store, asker, claim }: Reading): Promise<T> {
+  async #drive<T>(
+    work: Fetching<T>,
+    first: IteratorResult<FetchRequest, T>,
+    { store, context, reserve }: ReadState,
+  ): Promise<T> {
     let step = first;
-    let hasTurnLeft = false;
+    let canSkipYield = false;
     while (!step.done) {
       const needs = step.value;
       const records = typeof needs === "object" ? await this.fetch(needs, store) : undefined;
       // A read reserves memory for its records and then for its response. Both happen in one event-loop iteration, or
       // the read would hold all its records while it waits in the queue.
-      const isSameTurn: boolean = hasTurnLeft && typeof needs === "number";
-      hasTurnLeft = !isSameTurn && typeof needs === "number";
-      if (!records && !isSameTurn) await this.#workQueue.next(asker);
-      if (typeof needs === "number") await claim?.(needs);
-      if (asker?.isCancelled) throw new DomainError("canceled");
+      const isSameIteration: boolean = canSkipYield && typeof needs === "number";
+      canSkipYield = !isSameIteration && typeof needs === "number";
+      if (!records && !isSameIteration) await this.#workQueue.next(context);
+      if (typeof needs === "number") await reserve?.(needs);
+      if (context?.isCancelled) throw new DomainError("canceled");
       step = work.next(records);
     }
     return step.value;

@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
-import { atOnce } from "../../base/slices.ts";
+import { runToCompletion } from "../../base/slices.ts";
 import { bucketRange } from "../../backend/buckets.ts";
-import { againIfCut, ScanCutError } from "../../backend/scan-cut-error.ts";
+import { retryAbortedScan, ScanAbortedError } from "../../backend/scan-cut-error.ts";
 import { HistoryEvents } from "../../mvcc/history-events.ts";
 import { encodeRevision } from "../../backend/revision.ts";
 import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
@@ -19,7 +19,7 @@ const WATCHERS_PER_PASS = 512;
 /** Bytes of history read before others get a turn. */
 const SLICE_BYTES = 256 * 1024;
 /** Rows of the buffer that are delivered in the turn in which watchers become synced. */
-const MAX_ROWS_AT_ONCE = 5000;
+const MAX_BUFFERED_ROWS = 5000;
 /** How long to wait before a watcher whose reader was too slow is looked at again. */
 const RETRY_MS = 100;
 
@@ -68,7 +68,7 @@ class Watcher implements WatchHandle, HubWatcher {
    * Keeps the history that it has yet to read, whatever is compacted meanwhile: it was synced, and a large revision is read later.
    * Only for as long as its reader keeps pace.
    */
-  keptHistory: Unpin | undefined;
+  historyPin: Unpin | undefined;
 
   constructor(owner: Watchers, target: WatchTarget, sink: WatchSink) {
     this.#owner = owner;
@@ -82,26 +82,26 @@ class Watcher implements WatchHandle, HubWatcher {
 
   deliver(events: readonly Event[], revision: Revision): void {
     this.minRevision = revision + 1;
-    if (!this.sink.deliver(events, revision, revision)) this.#owner.leaveToHistory(this);
+    if (!this.sink.deliver(events, revision, revision)) this.#owner.markUnsynced(this);
   }
 
   readLater(revision: Revision): void {
     this.minRevision = revision;
-    this.#owner.leaveToHistory(this, { keepsHistory: true });
+    this.#owner.markUnsynced(this, { keepsHistory: true });
   }
 
   get isSynced(): boolean {
-    const isToldOfAll = this.state === "synced" && !this.#owner.isNotifying;
-    return isToldOfAll && this.minRevision <= this.#owner.currentRevision + 1;
+    const hasAllEvents = this.state === "synced" && !this.#owner.isNotifying;
+    return hasAllEvents && this.minRevision <= this.#owner.currentRevision + 1;
   }
 
   remove(): void {
     this.#owner.remove(this);
   }
 
-  letGoOfHistory(): void {
-    this.keptHistory?.();
-    this.keptHistory = undefined;
+  releaseHistory(): void {
+    this.historyPin?.();
+    this.historyPin = undefined;
   }
 }
 
@@ -175,7 +175,7 @@ export class Watchers {
     if (watcher.state === "synced") this.#replica.machine.watchHub.remove(watcher);
     this.#behind.delete(watcher);
     this.#all.delete(watcher);
-    watcher.letGoOfHistory();
+    watcher.releaseHistory();
     watcher.state = "removed";
   }
 
@@ -183,7 +183,7 @@ export class Watchers {
   onReplicaReplaced(previousRevision: Revision): void {
     this.#generation++;
     for (const watcher of this.#all) {
-      watcher.letGoOfHistory();
+      watcher.releaseHistory();
       if (watcher.state !== "synced") continue;
       // It has seen all of the old one, even if nothing was for it: it must not be told of a compaction there.
       watcher.minRevision = Math.max(watcher.minRevision, previousRevision + 1);
@@ -193,15 +193,15 @@ export class Watchers {
   }
 
   /** A synced watcher takes nothing from the hub any more. */
-  leaveToHistory(watcher: Watcher, { keepsHistory = false } = {}): void {
+  markUnsynced(watcher: Watcher, { keepsHistory = false } = {}): void {
     assert(watcher.state === "synced", "only a synced watcher is in the hub");
-    if (keepsHistory) watcher.keptHistory = this.#pins.pin();
+    if (keepsHistory) watcher.historyPin = this.#pins.pin();
     this.#replica.machine.watchHub.remove(watcher);
     this.#fallBehind(watcher);
   }
 
   #attach(watcher: Watcher): void {
-    watcher.letGoOfHistory();
+    watcher.releaseHistory();
     watcher.state = "synced";
     this.#behind.delete(watcher);
     this.#replica.machine.watchHub.add(watcher);
@@ -219,15 +219,15 @@ export class Watchers {
   }
 
   /** Goes on with those who are behind, after a pass. */
-  #goOn(): void {
-    const waiting = new Map<Distance, number>();
+  #scheduleNextPasses(): void {
+    const delays = new Map<Distance, number>();
     for (const watcher of this.#behind) {
       if (this.#reading.has(watcher)) continue;
       const distance = this.#distanceOf(watcher);
-      if (waiting.get(distance) !== 0) waiting.set(distance, watcher.sink.isReady() ? 0 : RETRY_MS);
-      if (waiting.size === 2 && waiting.get("near") === 0 && waiting.get("far") === 0) break;
+      if (delays.get(distance) !== 0) delays.set(distance, watcher.sink.isReady() ? 0 : RETRY_MS);
+      if (delays.size === 2 && delays.get("near") === 0 && delays.get("far") === 0) break;
     }
-    for (const [distance, delayMs] of waiting) this.#startCatchUp(distance, delayMs);
+    for (const [distance, delayMs] of delays) this.#startCatchUp(distance, delayMs);
   }
 
   #startCatchUp(distance: Distance, delayMs: number): void {
@@ -238,14 +238,14 @@ export class Watchers {
       this.#catchUp(distance).then(
         () => {
           lane.isRunning = false;
-          this.#goOn();
+          this.#scheduleNextPasses();
         },
         (error: unknown) => {
           this.#onFailure(error);
         },
       );
     };
-    if (delayMs === 0) this.#clock.nextTurn(run);
+    if (delayMs === 0) this.#clock.nextIteration(run);
     else this.#clock.after(delayMs, run);
   }
 
@@ -262,13 +262,13 @@ export class Watchers {
       if (generation !== this.#generation) return;
       // The view that the scan opens holds exactly the revisions up to here; later ones are in the buffer or in a later flush.
       const scannedTo = this.#flusher.flushedRevision;
-      const through = await againIfCut(() => this.#readHistory(batch, generation));
+      const completed = await retryAbortedScan(() => this.#readHistory(batch, generation));
       if (generation !== this.#generation) return;
-      for (const watcher of through) watcher.minRevision = Math.max(watcher.minRevision, scannedTo + 1);
-      if (this.#flusher.flushedRevision === scannedTo) this.#attachFromBuffer(through);
+      for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedTo + 1);
+      if (this.#flusher.flushedRevision === scannedTo) this.#attachFromBuffer(completed);
     } catch (error) {
       // The next pass goes on from where everybody is by now.
-      if (!(error instanceof ScanCutError)) throw error;
+      if (!(error instanceof ScanAbortedError)) throw error;
     } finally {
       for (const watcher of batch) {
         this.#reading.delete(watcher);
@@ -288,14 +288,14 @@ export class Watchers {
       for (;;) {
         const rows = await scan.next(SLICE_BYTES);
         if (generation !== this.#generation) return [];
-        letGoOfBusy(reading);
+        removeBusyWatchers(reading);
         // The rest would be read for nobody, and again in the next pass.
         if (reading.size === 0) return [];
         if (rows.length === 0) {
           events.finish();
           return [...reading];
         }
-        for (const _ of events.take(rows)) {
+        for (const _ of events.addRows(rows)) {
           await this.#workQueue.next();
           if (generation !== this.#generation) return [];
         }
@@ -311,12 +311,12 @@ export class Watchers {
    */
   #attachFromBuffer(batch: readonly Watcher[]): void {
     const from = Math.min(...batch.map((watcher) => watcher.minRevision));
-    const rows = this.#replica.machine.buffer.revisionRowsFrom(from, MAX_ROWS_AT_ONCE + 1);
-    if (rows.length > MAX_ROWS_AT_ONCE) return;
+    const rows = this.#replica.machine.buffer.revisionRowsFrom(from, MAX_BUFFERED_ROWS + 1);
+    if (rows.length > MAX_BUFFERED_ROWS) return;
     const reading = new Set(batch);
-    letGoOfBusy(reading);
+    removeBusyWatchers(reading);
     const events = this.#eventsFor(reading);
-    atOnce(events.take(rows));
+    runToCompletion(events.addRows(rows));
     events.finish();
     for (const watcher of reading) {
       if (!this.#behind.has(watcher)) continue;
@@ -339,7 +339,7 @@ export class Watchers {
     const batch: Watcher[] = [];
     for (const watcher of this.#behind) {
       if (this.#reading.has(watcher)) continue;
-      if (!watcher.sink.isReady()) watcher.letGoOfHistory();
+      if (!watcher.sink.isReady()) watcher.releaseHistory();
       else if (batch.length < WATCHERS_PER_PASS && this.#distanceOf(watcher) === distance) batch.push(watcher);
     }
     return batch;
@@ -348,7 +348,7 @@ export class Watchers {
   #dropCompacted(batch: readonly Watcher[]): Watcher[] {
     const { compactRevision } = this.#replica.machine.mvcc;
     return batch.filter((watcher) => {
-      if (watcher.minRevision >= compactRevision || watcher.keptHistory) return true;
+      if (watcher.minRevision >= compactRevision || watcher.historyPin) return true;
       this.remove(watcher);
       watcher.sink.onCompacted(compactRevision);
       return false;
@@ -357,6 +357,6 @@ export class Watchers {
 }
 
 /** Takes out those whose readers have not taken what they were given. */
-function letGoOfBusy(reading: Set<Watcher>): void {
+function removeBusyWatchers(reading: Set<Watcher>): void {
   for (const watcher of reading) if (!watcher.sink.isReady()) reading.delete(watcher);
 }

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { availableParallelism, cpus, loadavg, totalmem } from "node:os";
-import { shellWord } from "../../../server/cli/shell-word.ts";
+import { shellQuote } from "../../../server/cli/shell-word.ts";
 import { NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Contender } from "./contender.ts";
@@ -13,7 +13,7 @@ export function describeSetup(args: readonly string[], contenders: readonly Cont
   const memory = `${(totalmem() / 1024 ** 3).toFixed(0)} GiB of memory`;
   const commit = spawnSync("git", ["describe", "--always", "--dirty"], { cwd: repositoryRoot, encoding: "utf8" });
   return [
-    ["Command", `\`${["npm run bench --", ...args.map(shellWord)].join(" ").replaceAll("|", "\\|")}\``],
+    ["Command", `\`${["npm run bench --", ...args.map(shellQuote)].join(" ").replaceAll("|", "\\|")}\``],
     ["Date", new Date().toISOString()],
     ["Checkout", commit.status === 0 ? commit.stdout.trim() : "unknown"],
     ...workload,

@@ -8,9 +8,9 @@ import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
 
-function signed(name: string, issuer?: IssuedCertificate, isAuthority = true): Promise<IssuedCertificate> {
+function signed(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
   const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + AUTHORITY_MS) };
-  return issueCertificate({ subject: `CN=${name}`, hosts: [], isAuthority, issuer, ...dates });
+  return issueCertificate({ subject: `CN=${name}`, hosts: [], isCA, issuer, ...dates });
 }
 
 function withChain(own: IssuedCertificate, above: IssuedCertificate): SecretData {

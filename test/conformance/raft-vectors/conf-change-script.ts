@@ -1,6 +1,6 @@
 import { ConfChangeType } from "../../../server/proto/raft-message.ts";
 import type { ConfChangeSingle } from "../../../server/proto/raft-message.ts";
-import { changeSimply, enterJoint, leaveJoint } from "../../../server/raft/conf-changer.ts";
+import { simpleChange, enterJoint, leaveJoint } from "../../../server/raft/conf-changer.ts";
 import type { ChangeResult, Members, NewMemberOptions } from "../../../server/raft/conf-changer.ts";
 import { emptyConfiguration } from "../../../server/raft/configuration.ts";
 import { progressStatus } from "../../../server/raft/status.ts";
@@ -47,7 +47,7 @@ function change(before: Members, directive: Directive, options: NewMemberOptions
   const changes = parseConfChanges(directive.input);
   switch (directive.command) {
     case "simple":
-      return changeSimply(before, changes, options);
+      return simpleChange(before, changes, options);
     case "enter-joint":
       return enterJoint(before, changes, { ...options, autoLeave: valuesOf(directive, "autoleave")[0] === "true" });
     case "leave-joint":

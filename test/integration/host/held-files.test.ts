@@ -10,36 +10,36 @@ const NAMES = ["000009.ldb", "000010.log", "1000000.ldb", "CURRENT", "LOCK", "MA
 function hold(options: Partial<HeldFilesOptions> = {}) {
   const folder = tempFolder();
   for (const name of NAMES) writeFileSync(join(folder, name), "");
-  const files = new HeldFiles(folder, { maxFiles: 10, leastFreeBytes: 0, lookEveryMs: 60_000, ...options });
+  const files = new HeldFiles(folder, { maxFiles: 10, minFreeBytes: 0, refreshIntervalMs: 60_000, ...options });
   onTestFinished(() => files.stop());
   return { folder, files, opened: () => openFilesIn(folder) };
 }
 
 test("tables and logs are held, and nothing else; a deleted one until the next look", async () => {
   const { folder, files, opened } = hold();
-  await files.look();
+  await files.refresh();
   rmSync(join(folder, "000009.ldb"));
   expect(opened()).toEqual(["000009.ldb (deleted)", "000010.log", "1000000.ldb"]);
-  await files.look();
+  await files.refresh();
   expect(opened()).toEqual(["000010.log", "1000000.ldb"]);
   await files.stop();
   expect(opened()).toEqual([]);
 });
 
 test("of too many the newest are held, and it looks by itself again and again", async () => {
-  const { folder, opened } = hold({ maxFiles: 2, lookEveryMs: 5 });
+  const { folder, opened } = hold({ maxFiles: 2, refreshIntervalMs: 5 });
   await expect.poll(opened).toEqual(["000010.log", "1000000.ldb"]);
   writeFileSync(join(folder, "1000001.ldb"), "");
   await expect.poll(opened).toEqual(["1000000.ldb", "1000001.ldb"]);
 });
 
 test("nothing is held on a disk with little room, nor of a folder that is gone", async () => {
-  const tight = hold({ leastFreeBytes: Infinity });
-  await tight.files.look();
+  const tight = hold({ minFreeBytes: Infinity });
+  await tight.files.refresh();
   expect(tight.opened()).toEqual([]);
   const { folder, files, opened } = hold();
-  await files.look();
+  await files.refresh();
   rmSync(folder, { recursive: true });
-  await files.look();
+  await files.refresh();
   expect(opened()).toEqual([]);
 });

@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
-import { explain } from "../../../server/cli/command-error.ts";
+import { explainError } from "../../../server/cli/command-error.ts";
 import { readStatus } from "../../../server/cli/etcdutl.ts";
 import { cryptoRandom } from "../../../server/host/crypto-random.ts";
 import { openLeveldownStore } from "../../../server/host/leveldb/leveldown-store.ts";
@@ -41,7 +41,7 @@ async function outcome(run: () => Promise<unknown>): Promise<"done" | "refused">
     await run();
     return "done";
   } catch (error) {
-    const explained = explain(error);
+    const explained = explainError(error);
     if (explained === undefined) throw error;
     expect(explained.line).not.toContain("\n");
     expect(explained.exitCode).not.toBe(0);

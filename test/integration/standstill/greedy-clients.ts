@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { prefixOf } from "../../../server/grpc/message-reader.ts";
+import { messagePrefix } from "../../../server/grpc/message-reader.ts";
 import { Auth, KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import type { EtcdClient } from "../../support/etcd-client.ts";
@@ -91,11 +91,11 @@ export const CANNOT_WAIT: Ways = {
     await client.put("key", "x".repeat(60_000));
     const { path, body } = rawCall(KV.method.range, { key: KEY });
     const message = Buffer.concat([body.subarray(5), Buffer.alloc(16_000, "7800", "hex")]);
-    host.call(1, 900, { path, body: Buffer.concat([prefixOf(message.length), message]) });
+    host.call(1, 900, { path, body: Buffer.concat([messagePrefix(message.length), message]) });
   },
   async "idle streams that had one request of many parts"(host) {
     const message = Buffer.alloc(60_000, "7800", "hex");
-    const body = Buffer.concat([prefixOf(message.length), message]);
+    const body = Buffer.concat([messagePrefix(message.length), message]);
     // One after the other: each has been handled before the next comes.
     for (let stream = 0; stream < 30; stream++) {
       host.call(1, 1, { path: rawCall(Lease.method.leaseKeepAlive, {}).path, body });

@@ -3,7 +3,7 @@ import type { Random } from "../../../server/base/prng.ts";
 import type { Member } from "../../../server/cluster/member.ts";
 import type { InitialMember } from "../../../server/volume/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
-import { MEMBER_ITSELF } from "../../../server/replica/proposals.ts";
+import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import type { MemberListChecker } from "./member-list-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";
@@ -72,14 +72,14 @@ export class MembershipDriver {
     if (learner?.replaces !== undefined && dice < 8) return this.#replace(node, learner.replaces);
     if (learner && dice < 7) {
       return this.#did("promote", async () => {
-        await node.members.promote(learner.id, MEMBER_ITSELF);
+        await node.members.promote(learner.id, INTERNAL_CONTEXT);
         lists.promoted(learner.id);
       });
     }
     if (learner && dice < 8) return this.#remove("remove learner", node, learner.id);
     if (!learner && dice < 4 && list.length < MOST_MEMBERS) {
       return this.#did("add", async () => {
-        lists.added((await node.members.add([this.#freshUrl()], random.below(4) > 0, MEMBER_ITSELF)).id);
+        lists.added((await node.members.add([this.#freshUrl()], random.below(4) > 0, INTERNAL_CONTEXT)).id);
       });
     }
     if (voters.length > FEWEST_VOTERS && dice < 7) {
@@ -94,7 +94,7 @@ export class MembershipDriver {
     const { lists } = this.#options;
     lists.removing(id);
     return this.#did(kind, async () => {
-      await node.members.remove(id, MEMBER_ITSELF);
+      await node.members.remove(id, INTERNAL_CONTEXT);
       lists.removed(id);
     });
   }
@@ -103,7 +103,7 @@ export class MembershipDriver {
     const { lists } = this.#options;
     lists.removing(id);
     return this.#did("replace", async () => {
-      const { phase, successor } = await node.members.replace(id, [this.#freshUrl()], MEMBER_ITSELF);
+      const { phase, successor } = await node.members.replace(id, [this.#freshUrl()], INTERNAL_CONTEXT);
       lists.added(successor.id);
       if (phase !== "replaced") return;
       lists.removed(id);

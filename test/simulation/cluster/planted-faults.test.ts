@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Node } from "../../../server/node/node.ts";
-import { MEMBER_ITSELF } from "../../../server/replica/proposals.ts";
+import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { ClusterSimulation } from "./cluster-simulation.ts";
 import { Violation } from "./history.ts";
 import type { PlantedFaults } from "./simulated-member.ts";
@@ -86,8 +86,8 @@ const keepsTrying = (node: Node): Node => {
 /** Takes itself for the leader that it was before it stood still. */
 const trustsItsClock = (node: Node): Node => {
   const { leadership } = node;
-  Object.defineProperty(leadership, "isInOffice", { get: () => leadership.isLeader });
-  Object.defineProperty(leadership, "asker", { value: MEMBER_ITSELF });
+  Object.defineProperty(leadership, "isConfirmedLeader", { get: () => leadership.isLeader });
+  Object.defineProperty(leadership, "context", { value: INTERNAL_CONTEXT });
   return node;
 };
 

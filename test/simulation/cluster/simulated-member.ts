@@ -178,7 +178,7 @@ export class SimulatedMember {
       },
       clock: process,
       logger: this.#logger(process),
-      callsFrom: () => network.calls(process, peerUrls),
+      createPeerCalls: () => network.calls(process, peerUrls),
       openLog: (start, parts) =>
         new Consensus({
           ...start,

@@ -69,15 +69,15 @@ export class SimulatedNetwork {
         if (!listener.process.isAlive) return;
         this.#sendSnapshot(listener, message, body).catch(() => undefined);
       },
-      isFlowing: () => true,
-      takeBackProposals: () => undefined,
-      afterStandstill: () => undefined,
+      canSendNow: () => true,
+      withdrawProposals: () => undefined,
+      afterPause: () => undefined,
       addPeer: ({ id }) => void peers.add(id),
       updatePeer: () => undefined,
       removePeer: (id) => void peers.delete(id),
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
       isEtcd: () => false,
-      isHeard: () => true,
+      isSeenSincePause: () => true,
       close: () => {
         this.#listeners.delete(listener.handlers.selfId);
         return Promise.resolve();
@@ -119,8 +119,8 @@ export class SimulatedNetwork {
     await this.#time.pause(this.#delayMs());
     const called = this.#listeners.get(id);
     if (!called || !caller.process.isAlive || this.#activeSince(caller, id) === undefined) return;
-    called.handlers.onCalled(caller.handlers.selfId);
-    caller.handlers.onCalled(id);
+    called.handlers.onPeerConnected(caller.handlers.selfId);
+    caller.handlers.onPeerConnected(id);
   }
 
   async #call<T>(

@@ -160,7 +160,7 @@ export class SimulatedProcess implements Clock {
     };
   }
 
-  nextTurn(run: () => void): void {
+  nextIteration(run: () => void): void {
     this.after(0, run);
   }
 }

@@ -126,7 +126,7 @@ class SimulatedStore implements Store {
     await this.#memory.compact(range);
   }
 
-  hasRoomFor(): Promise<boolean> {
+  hasFreeSpace(): Promise<boolean> {
     return Promise.resolve(true);
   }
 

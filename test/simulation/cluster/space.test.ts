@@ -7,7 +7,7 @@ import type { NodeConfig } from "../../../server/node/node-options.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
 import type { Command } from "../../../server/replica/command.ts";
-import { MEMBER_ITSELF } from "../../../server/replica/proposals.ts";
+import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { flushLimits } from "../../../server/replica/store/flush-limits.ts";
 import { bytes } from "../../support/test-machine.ts";
 import { drawCircumstances } from "./circumstances.ts";
@@ -78,7 +78,7 @@ class SmallCluster {
   /** Resolves with the fault of a client's write, or with undefined if it succeeds. */
   async write(command: Command, at = 0): Promise<string | undefined> {
     try {
-      await this.done(writeAs(this.node(at), undefined, MEMBER_ITSELF, command));
+      await this.done(writeAs(this.node(at), undefined, INTERNAL_CONTEXT, command));
       return undefined;
     } catch (error) {
       if (error instanceof DomainError) return error.fault;

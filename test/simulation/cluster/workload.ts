@@ -5,7 +5,7 @@ import type { Revision } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { Outcome } from "../../../server/apply/outcome.ts";
 import type { Node } from "../../../server/node/node.ts";
-import type { Asker } from "../../../server/replica/proposals.ts";
+import type { RequestContext } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { RangeRequestSchema, type TxnResponse } from "../../../server/proto/gen/rpc_pb.js";
 import type { Change, History } from "./history.ts";
@@ -42,7 +42,7 @@ interface Call {
   readonly calledMs: number;
   readonly isAnswerable: () => boolean;
   /** Whether the client waits no more, as the member's services know it. */
-  readonly asker: Asker;
+  readonly asker: RequestContext;
   /** Values that it has sent and of which it has heard nothing yet. */
   readonly pending: Set<string>;
 }

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { Access, type TokenScheme } from "../../../server/api/access.ts";
 import { login } from "../../../server/api/admin/login.ts";
-import { watchRefusal } from "../../../server/api/watch/watch-refusal.ts";
-import { NOBODY, type Caller } from "../../../server/auth/caller.ts";
+import { watchDenialReason } from "../../../server/api/watch/watch-refusal.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../../../server/auth/caller.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Logins } from "../../../server/replica/logins.ts";
 import type { Node } from "../../../server/node/node.ts";
@@ -129,9 +129,9 @@ describe("who calls", () => {
   test("is told by a certificate where those are trusted, unless a proxy shows it or there is a token", async () => {
     const certified = callWith({}, "certificate");
     expect(await accessWith(undefined, true).caller(certified)).toEqual(now("certificate"));
-    expect(await accessWith(undefined, false).caller(certified)).toBe(NOBODY);
+    expect(await accessWith(undefined, false).caller(certified)).toBe(ANONYMOUS_CALLER);
     expect(await accessWith(undefined, true).caller(callWith({ "grpcgateway-accept": "x" }, "certificate"))).toBe(
-      NOBODY,
+      ANONYMOUS_CALLER,
     );
     logins.add("alice", "abc.1");
     expect(await accessWith(undefined, true).caller(callWith({ token: "abc.1" }, "certificate"))).toEqual(now("alice"));
@@ -145,8 +145,8 @@ describe("who calls", () => {
   test("does not matter while auth is off", async () => {
     m.machine.auth.disable();
     const access = accessWith();
-    expect(await access.caller(callWith({ token: "nonsense" }))).toBe(NOBODY);
-    await expect(access.requireCaller(callWith({}))).resolves.toBe(NOBODY);
+    expect(await access.caller(callWith({ token: "nonsense" }))).toBe(ANONYMOUS_CALLER);
+    await expect(access.requireCaller(callWith({}))).resolves.toBe(ANONYMOUS_CALLER);
     await expect(access.requireAdmin(callWith({ token: "nonsense" }))).resolves.toBe(undefined);
   });
 });
@@ -167,13 +167,15 @@ describe("what is asked for", () => {
     const access = accessWith();
     logins.add("alice", "a.1");
     const call = callWith({ token: "a.1" });
-    expect(await access.readFor(call, checkRead, () => "read")).toBe("read");
-    const changing = access.readFor(call, checkRead, () => {
+    expect(await access.authorizedRead(call, checkRead, () => "read")).toBe("read");
+    const changing = access.authorizedRead(call, checkRead, () => {
       m.machine.auth.addRole("new");
       return "read";
     });
     await expect(changing).rejects.toMatchObject({ fault: "auth-old-revision" });
-    await expect(access.readFor(callWith({}), checkRead, () => "read")).rejects.toMatchObject({ fault: "user-empty" });
+    await expect(access.authorizedRead(callWith({}), checkRead, () => "read")).rejects.toMatchObject({
+      fault: "user-empty",
+    });
   });
 
   test.each([
@@ -186,14 +188,14 @@ describe("what is asked for", () => {
     logins.add("alice", "a.1");
     const request = create(WatchCreateRequestSchema, { key: bytes(key) });
     const call = callWith(token === undefined ? {} : { token });
-    expect(await watchRefusal(node, accessWith(), call, request)).toBe(reason);
+    expect(await watchDenialReason(node, accessWith(), call, request)).toBe(reason);
   });
 
   test("a watch with a signed token from before a change is told that it is too old", async () => {
     const access = accessWith(signer({ username: "alice", revision: 1 }));
     const request = create(WatchCreateRequestSchema, { key: bytes("a") });
     const reason = "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old";
-    expect(await watchRefusal(node, access, callWith({ token: "signed" }), request)).toBe(reason);
+    expect(await watchDenialReason(node, access, callWith({ token: "signed" }), request)).toBe(reason);
   });
 });
 

@@ -29,7 +29,7 @@ function shutNode(): Node {
   return {
     machine,
     clock: new ManualClock(),
-    tallies: { requests: { observe: () => undefined } },
+    stats: { requests: { observe: () => undefined } },
     selfId: 1n,
     clusterId: 2n,
     isLearner: false,

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { LeaseKeysAnswer, LeasesAnswer } from "../../../server/api/lease-answers.ts";
+import { LeaseKeysWireResponse, LeaseListWireResponse } from "../../../server/api/lease-answers.ts";
 import {
   LeaseLeasesResponseSchema,
   LeaseTimeToLiveResponseSchema,
@@ -14,8 +14,8 @@ test.each([[[]], [[7n]], [[1n, -1n, 2n ** 62n, 300n]], [Array.from({ length: 12_
   (ids) => {
     const leases = ids.map((ID) => ({ ID }));
     const expected = toBinary(LeaseLeasesResponseSchema, create(LeaseLeasesResponseSchema, { header, leases }));
-    const answer = new LeasesAnswer(header, ids);
-    expect(Buffer.from(answer.takeWire()).equals(expected)).toBe(true);
+    const answer = new LeaseListWireResponse(header, ids);
+    expect(Buffer.from(answer.takeEncoded()).equals(expected)).toBe(true);
     expect(answer.leases.map(({ ID }) => ID)).toEqual(ids);
   },
 );
@@ -28,5 +28,5 @@ test.each([
   const numbers = { ID: 77n, TTL, grantedTTL: 60n };
   const message = create(LeaseTimeToLiveResponseSchema, { header, ...numbers, keys });
   const expected = toBinary(LeaseTimeToLiveResponseSchema, message);
-  expect(Buffer.from(new LeaseKeysAnswer(header, numbers, keys).takeWire()).equals(expected)).toBe(true);
+  expect(Buffer.from(new LeaseKeysWireResponse(header, numbers, keys).takeEncoded()).equals(expected)).toBe(true);
 });

@@ -22,7 +22,7 @@ test("who may not read a lease's keys before and after a large write may not in 
     { request: { case: "requestPut" as const, value: { key: bytes("secret"), lease: 7n } } },
   ];
   const finish = member.applyHalf({ header: { username: "root", authRevision: BigInt(revision) }, txn: { success } });
-  expect(machine.lessor.namesOf(7n)).toEqual([]);
+  expect(machine.lessor.attachedKeys(7n)).toEqual([]);
   const node = { machine, read: (work: Fetching<unknown>) => member.run(work, finish) } as unknown as Node;
   const access = { requireCaller: async () => ({ username: "alice", revision }) } as unknown as Access;
   const request = create(LeaseTimeToLiveRequestSchema, { ID: 7n, keys: true });

@@ -197,9 +197,11 @@ describe("logins", () => {
 
   test("a new password and a deletion end what was logged in; switching auth off ends it for all", () => {
     expect(factsFor({ authUserChangePassword: { name: "alice" } })).toEqual([
-      { kind: "logins-ended", username: "alice" },
+      { kind: "tokens-invalidated", username: "alice" },
     ]);
-    expect(factsFor({ authUserDelete: { name: "alice" } })).toEqual([{ kind: "logins-ended", username: "alice" }]);
+    expect(factsFor({ authUserDelete: { name: "alice" } })).toEqual([
+      { kind: "tokens-invalidated", username: "alice" },
+    ]);
     expect(factsFor({ authDisable: {} })).toEqual([{ kind: "auth-disabled" }]);
     expect(factsFor({ authDisable: {} })).toEqual([]);
   });

@@ -74,7 +74,7 @@ function disturbed(machine: TestMachine, what: string): TestMachine {
 
 /** Sorted: a member that has restarted attached them in the order of its index. */
 function attachedKeys({ machine }: TestMachine, id: bigint): readonly string[] {
-  return machine.lessor.namesOf(id).toSorted();
+  return machine.lessor.attachedKeys(id).toSorted();
 }
 
 test("members that apply the same entries have the same state, whatever else happens to each of them", () => {

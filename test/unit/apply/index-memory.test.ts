@@ -2,10 +2,10 @@ import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { checkDeletionSize, deletesRange } from "../../../server/apply/deletion-size.ts";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { FactReactions } from "../../../server/replica/fact-reactions.ts";
+import { ApplyEffects } from "../../../server/replica/fact-reactions.ts";
 import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
 import { loadStore } from "../../../server/volume/load-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
@@ -23,7 +23,7 @@ function filled(keys: number, dataMemoryBytes = SMALL.dataMemoryBytes): TestMach
   const txn = m.machine.mvcc.beginWrite();
   for (let n = 0; n < keys; n++) txn.put(bytes(keyOf(n)), new Uint8Array(), 0n);
   const slices = m.machine.mvcc.commit(txn);
-  if (slices) atOnce(slices);
+  if (slices) runToCompletion(slices);
   return m;
 }
 
@@ -89,7 +89,7 @@ test("the cause of the alarm is logged once, and stored until the alarm is disar
     flusher: { flushForRequest: async () => m.flush() },
     propose: async (command: never) => m.apply(command),
   } as never);
-  const reactions = new FactReactions({ selfId: 1n, replica: m, spaceAlarm } as never);
+  const reactions = new ApplyEffects({ selfId: 1n, replica: m, spaceAlarm } as never);
   reactions.onFacts(m.put("key", "").facts);
   spaceAlarm.onExceeded(1, true);
   expect(warnings).toEqual([expect.stringContaining("memory")]);
@@ -106,14 +106,14 @@ function deletion(from: number, to: number) {
 test("deletions are refused if those of one branch do not fit in memory together", () => {
   const m = filled(8000);
   const [first, second] = [deletion(0, 4000), deletion(4000, 8000)];
-  atOnce(checkDeletionSize(m.machine, create(TxnRequestSchema, { success: [first], failure: [second] })));
+  runToCompletion(checkDeletionSize(m.machine, create(TxnRequestSchema, { success: [first], failure: [second] })));
   const both = create(TxnRequestSchema, {
     failure: [{ request: { case: "requestTxn", value: { success: [first, second] } } }],
   });
   expect(deletesRange(both)).toBe(true);
-  expect(() => atOnce(checkDeletionSize(m.machine, both))).toThrow("deletion-too-large");
+  expect(() => runToCompletion(checkDeletionSize(m.machine, both))).toThrow("deletion-too-large");
   m.delete(keyOf(0), keyOf(4000));
-  expect(() => atOnce(checkDeletionSize(m.machine, both))).not.toThrow();
+  expect(() => runToCompletion(checkDeletionSize(m.machine, both))).not.toThrow();
 });
 
 test("applying waits for the flush of a large revision only if memory is short", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { IndexSaver } from "../../../server/replica/store/index-saver.ts";
 import { StoreFlusher } from "../../../server/replica/store/store-flusher.ts";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
@@ -32,7 +32,7 @@ function put({ machine }: TestMachine, keys: readonly string[], lease = 0n): voi
   const txn = machine.mvcc.beginWrite();
   for (const key of new Set(keys)) txn.put(bytes(key), new Uint8Array(), lease);
   const slices = machine.mvcc.commit(txn);
-  if (slices) atOnce(slices);
+  if (slices) runToCompletion(slices);
 }
 
 function onFailure(error: unknown): never {
@@ -61,7 +61,7 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
     clock,
     onFailure,
     logger: silentLogger,
-    leastRecords: 200,
+    minRecords: 200,
   });
   const all: readonly Shape[] = Object.values(SHAPES);
   const shapes = Array.from({ length: 1 + random.below(3) }, () => all[random.below(all.length)]!);

@@ -23,11 +23,11 @@ import type {
   RangeResponse,
   TxnResponse,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { eventOf } from "../../../server/mvcc/events.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { toWatchEvent } from "../../../server/mvcc/events.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { must } from "../../../server/base/assert.ts";
 import { EntryFailure } from "../../../server/apply/entry-failure.ts";
-import type { TxnAnswer } from "../../../server/apply/txn-answer.ts";
+import type { TxnWireResponse } from "../../../server/apply/txn-answer.ts";
 import { readRange } from "../../../server/mvcc/range-answer.ts";
 import { planRange } from "../../../server/mvcc/range-plan.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../../../server/proto/gen/raft_internal_pb.js";
@@ -172,7 +172,7 @@ describe("put", () => {
     m.put("a", "1");
     const { revision, changes } = m.put("a", "2");
     expect(revision).toBe(3);
-    expect(eventOf(changes[0]!).kv).toMatchObject({ createRevision: 2n, modRevision: 3n, version: 2n });
+    expect(toWatchEvent(changes[0]!).kv).toMatchObject({ createRevision: 2n, modRevision: 3n, version: 2n });
     m.delete("a");
     m.put("a", "3");
     expect(m.range({ key: bytes("a") }).kvs[0]).toMatchObject({ createRevision: 5n, version: 1n });
@@ -216,7 +216,7 @@ describe("delete", () => {
     const response = m.resolve(outcome.response!) as DeleteRangeResponse;
     expect([response.deleted, response.header?.revision]).toEqual([2n, 5n]);
     expect(response.prevKvs.map(({ value }) => text(value))).toEqual(["a", "b"]);
-    expect(outcome.changes.map(eventOf).map(({ kv }) => [text(kv?.key), kv?.modRevision, kv?.version])).toEqual([
+    expect(outcome.changes.map(toWatchEvent).map(({ kv }) => [text(kv?.key), kv?.modRevision, kv?.version])).toEqual([
       ["a", 5n, 0n],
       ["b", 5n, 0n],
     ]);
@@ -304,7 +304,7 @@ describe("txn", () => {
           ],
     );
     expect(shown).toEqual([[1n, 0n], [2n], [2n, 1n], [2n], [2n], [2n, 0n]]);
-    expect(outcome.changes.map(eventOf).map(({ kv }) => kv?.modRevision)).toEqual([2n, 2n, 2n]);
+    expect(outcome.changes.map(toWatchEvent).map(({ kv }) => kv?.modRevision)).toEqual([2n, 2n, 2n]);
     m.flush();
     expect(
       m
@@ -321,7 +321,7 @@ describe("txn", () => {
   test("puts and deletions of single keys say their revision and what they deleted, on the wire too", () => {
     const nested = txnOp({ success: [deleteOp("a"), deleteOp("a"), putOp("b", "2")] });
     const outcome = m.apply({ txn: { success: [deleteOp("a"), putOp("a", "1"), nested, deleteOp("b")] } });
-    const answer = m.resolve(outcome.response!) as TxnAnswer;
+    const answer = m.resolve(outcome.response!) as TxnWireResponse;
     const told = ({ responses }: TxnResponse): unknown[] =>
       responses.map(({ response }) => {
         if (response.case === "responseTxn") return told(response.value);
@@ -339,7 +339,7 @@ describe("txn", () => {
       [2n, 1n],
     ];
     expect(told(answer)).toEqual(expected);
-    expect(told(fromBinary(TxnResponseSchema, answer.takeWire()))).toEqual(expected);
+    expect(told(fromBinary(TxnResponseSchema, answer.takeEncoded()))).toEqual(expected);
   });
 
   test("nested compares are judged before anything is written", () => {
@@ -627,7 +627,7 @@ describe("leases", () => {
     m.put("b", "x", -5n);
     m.delete("a");
     const again = m.restarted();
-    expect(atOnce(again.machine.lessor.keysOf(-5n)).map(text)).toEqual(["b"]);
+    expect(runToCompletion(again.machine.lessor.keysOf(-5n)).map(text)).toEqual(["b"]);
     expect(again.machine.lessor.lookup(-5n)?.ttlSeconds).toBe(100);
   });
 
@@ -712,7 +712,9 @@ describe("alarms and quota", () => {
     m.flush();
     for (const key of ["a", "b", "c"]) {
       m.put(key, "v".repeat(10_000));
-      const batch = atOnce(m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined }));
+      const batch = runToCompletion(
+        m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined }),
+      );
       m.machine.buffer.flushed();
       expect(batch.filter((row) => (row.key[0] ?? 0) < KEY_PREFIX)).toEqual([]);
     }

@@ -1,13 +1,13 @@
 import * as fc from "fast-check";
 import { create } from "@bufbuild/protobuf";
 import { beforeEach, expect, test } from "vitest";
-import { NOBODY, type Caller } from "../../../server/auth/caller.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../../../server/auth/caller.ts";
 import { AuthStore } from "../../../server/auth/auth-store.ts";
 import { bucketKey, splitBucketKey } from "../../../server/backend/buckets.ts";
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { byteString, bytesOf } from "../../../server/base/byte-string.ts";
 import { DomainError, type Fault } from "../../../server/base/domain-error.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { Permission_Type as Type } from "../../../server/proto/gen/auth_pb.js";
 import {
   AuthRoleGrantPermissionRequestSchema,
@@ -31,7 +31,7 @@ beforeEach(() => {
 });
 
 function flush(): void {
-  for (const { key, value } of atOnce(buffer.seal({ index: 0, term: 0, confState: undefined }))) {
+  for (const { key, value } of runToCompletion(buffer.seal({ index: 0, term: 0, confState: undefined }))) {
     if (value) rows.set(byteString(key), value);
     else rows.delete(byteString(key));
   }
@@ -248,10 +248,10 @@ test("a password that is changed keeps the roles; one that is cleared matches no
 });
 
 test("while auth is off nobody is asked", () => {
-  expect(faultOf(() => store.rights.checkWrite(NOBODY, keys("a")))).toBe(undefined);
-  expect(faultOf(() => store.rights.checkRead(NOBODY, keys("a")))).toBe(undefined);
-  expect(faultOf(() => store.rights.checkAdmin(NOBODY))).toBe(undefined);
-  expect(store.rights.isAdmin(NOBODY)).toBe(true);
+  expect(faultOf(() => store.rights.checkWrite(ANONYMOUS_CALLER, keys("a")))).toBe(undefined);
+  expect(faultOf(() => store.rights.checkRead(ANONYMOUS_CALLER, keys("a")))).toBe(undefined);
+  expect(faultOf(() => store.rights.checkAdmin(ANONYMOUS_CALLER))).toBe(undefined);
+  expect(store.rights.isAdmin(ANONYMOUS_CALLER)).toBe(true);
 });
 
 test("reading and writing are granted apart, over all roles of a user together, and at once", () => {
@@ -280,15 +280,19 @@ test("who has proven nothing, who is not there any more, and who proved it too l
   const before = as("root");
   addUser("u");
   const { rights } = store;
-  expect(faultOf(() => rights.checkRead(NOBODY, keys("a")))).toBe("user-empty");
+  expect(faultOf(() => rights.checkRead(ANONYMOUS_CALLER, keys("a")))).toBe("user-empty");
   expect(faultOf(() => rights.checkRead(as("x"), keys("a")))).toBe("permission-denied");
   expect(faultOf(() => rights.checkRead(before, keys("a")))).toBe("auth-old-revision");
-  expect(faultOf(() => rights.checkAdmin(NOBODY))).toBe("user-empty");
+  expect(faultOf(() => rights.checkAdmin(ANONYMOUS_CALLER))).toBe("user-empty");
   expect(faultOf(() => rights.checkAdmin(as("x")))).toBe("user-not-found");
   expect(faultOf(() => rights.checkAdmin(as("u")))).toBe("permission-denied");
   // etcd does not look at the revision here.
   expect(faultOf(() => rights.checkAdmin(before))).toBe(undefined);
-  expect([rights.isAdmin(as("root")), rights.isAdmin(as("u")), rights.isAdmin(NOBODY)]).toEqual([true, false, false]);
+  expect([rights.isAdmin(as("root")), rights.isAdmin(as("u")), rights.isAdmin(ANONYMOUS_CALLER)]).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });
 
 interface GoldenBucket {

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { isValidPermission, PermissionRanges, type NamedKeys } from "../../../server/auth/permission-ranges.ts";
+import { isValidPermission, PermissionRanges, type RequestKeyRange } from "../../../server/auth/permission-ranges.ts";
 import { bytes } from "../../support/test-machine.ts";
 
-function keys(key: string, rangeEnd = ""): NamedKeys {
+function keys(key: string, rangeEnd = ""): RequestKeyRange {
   return { key: bytes(key), rangeEnd: bytes(rangeEnd) };
 }
 

@@ -5,7 +5,7 @@ import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { compareBytes } from "../../../server/base/bytes.ts";
 import { rowKey } from "../../../server/backend/revision.ts";
 import { RevisionRows } from "../../../server/backend/revision-rows.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const POSITION = { index: 7, term: 3, confState: undefined };
@@ -32,7 +32,7 @@ test("what is sealed is still read until it is flushed, and what comes later win
   buffer.put("members", text("a"), text("1"));
   buffer.put("members", text("b"), text("1"));
   putRevision(buffer, 2);
-  atOnce(buffer.seal(POSITION));
+  runToCompletion(buffer.seal(POSITION));
   buffer.put("members", text("a"), text("2"));
   buffer.delete("members", text("b"));
   putRevision(buffer, 3);
@@ -53,7 +53,7 @@ test("a batch holds the rows, the deletions and the position they lead to", () =
   buffer.delete("lease", text("x"));
   buffer.deleteRevision(2, 0, rowKey({ main: 2, sub: 0, isTombstone: false }));
   buffer.deleteRevision(1, 0, rowKey({ main: 1, sub: 0, isTombstone: false }));
-  const operations = atOnce(buffer.seal(POSITION));
+  const operations = runToCompletion(buffer.seal(POSITION));
   const written = operations.map(({ key, value }) => [splitBucketKey(key).bucket, value === undefined]);
   expect(written).toEqual([
     ["key", false],
@@ -65,13 +65,13 @@ test("a batch holds the rows, the deletions and the position they lead to", () =
   expect(operations.find(({ key }) => compareBytes(key, bucketKey("meta", META.consistentIndex)) === 0)?.value).toEqual(
     Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 7),
   );
-  expect(() => atOnce(buffer.seal(POSITION))).toThrow("one batch is written at a time");
+  expect(() => runToCompletion(buffer.seal(POSITION))).toThrow("one batch is written at a time");
 });
 
 test("rows from a revision on come in order, from both generations, without the deleted ones", () => {
   const buffer = new WriteBuffer();
   for (const main of [2, 3, 4]) putRevision(buffer, main);
-  atOnce(buffer.seal(POSITION));
+  runToCompletion(buffer.seal(POSITION));
   putRevision(buffer, 5, 0);
   putRevision(buffer, 5, 1);
   putRevision(buffer, 6);
@@ -116,6 +116,6 @@ test.each([
     const sealing = gathered.seal(POSITION);
     expect(sealing.next().done).toBe(false);
     putRevision(gathered, 4);
-    expect(atOnce(sealing)).toEqual(atOnce(single.seal(POSITION)));
+    expect(runToCompletion(sealing)).toEqual(runToCompletion(single.seal(POSITION)));
   },
 );

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
-import { migrationRefusal, parseStored, storageVersionRow } from "../../../server/base/minor-version.ts";
+import { validateMigrationPlan, parseStoredVersion, storageVersionRow } from "../../../server/base/minor-version.ts";
 
 test.each([
   ["3.5.0", "3.6.0", undefined],
@@ -15,7 +15,9 @@ test.each([
   ["4.5.0", "4.6.0", 'version "4.6.0" is not supported'],
   ["3.6.0", "4.0.0", "changing major storage version is not supported"],
 ])("a store of %s that is to be %s: %s", (from, to, refusal) => {
-  expect(migrationRefusal(must(parseStored(from)), must(parseStored(to)), { major: 3, minor: 6 })).toBe(refusal);
+  expect(
+    validateMigrationPlan(must(parseStoredVersion(from)), must(parseStoredVersion(to)), { major: 3, minor: 6 }),
+  ).toBe(refusal);
 });
 
 test("a store says its version since 3.6", () => {

@@ -1,13 +1,13 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { sortInSlices } from "../../../server/base/sort-in-slices.ts";
 
 test("sorts as toSorted does, equal items in their order", () => {
   const item = fc.record({ rank: fc.integer({ min: 0, max: 50 }), id: fc.integer() });
   fc.assert(
     fc.property(fc.array(item, { maxLength: 9000, size: "max" }), (items) => {
-      expect(atOnce(sortInSlices(items, byRank))).toEqual(items.toSorted(byRank));
+      expect(runToCompletion(sortInSlices(items, byRank))).toEqual(items.toSorted(byRank));
     }),
     { numRuns: 20 },
   );
@@ -43,5 +43,5 @@ test("pauses more often between items that take long to compare", () => {
       () => 1000,
     );
   expect([...sorting()].length).toBeGreaterThan(items.length / 2);
-  expect(atOnce(sorting())).toEqual(items.toSorted((a, b) => a - b));
+  expect(runToCompletion(sorting())).toEqual(items.toSorted((a, b) => a - b));
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { etcdutlCommand } from "../../../server/cli/etcdutl.ts";
-import { withWholeNames } from "../../../server/cli/etcdutl-names.ts";
+import { expandCommandNames } from "../../../server/cli/etcdutl-names.ts";
 
 test.each([
   [["ver"], ["version"]],
@@ -23,5 +23,5 @@ test.each([
     ["hashkv", "version"],
   ],
 ])("%j is taken for %j", (given, whole) => {
-  expect(withWholeNames(etcdutlCommand(), given)).toEqual(whole);
+  expect(expandCommandNames(etcdutlCommand(), given)).toEqual(whole);
 });

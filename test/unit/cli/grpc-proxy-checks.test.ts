@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { grpcProxyRefusal } from "../../../server/cli/grpc-proxy-checks.ts";
+import { validateGrpcProxyFlags } from "../../../server/cli/grpc-proxy-checks.ts";
 import { GRPC_PROXY } from "../../../server/cli/grpc-proxy-options.ts";
 import { parseProxyArguments } from "../../../server/cli/proxy-arguments.ts";
 
@@ -26,5 +26,5 @@ test.each([
 ])("%j: %s", (args, refusal) => {
   const parsed = parseProxyArguments(GRPC_PROXY, ["start", ...args]);
   if (parsed.kind !== "run") throw new Error(JSON.stringify(parsed));
-  expect(grpcProxyRefusal(parsed.flags)).toBe(refusal);
+  expect(validateGrpcProxyFlags(parsed.flags)).toBe(refusal);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { memberConfig, peerUrlOf, type MemberPlace } from "../../../server/cli/member-flags.ts";
+import { memberConfig, podPeerUrl, type PodSettings } from "../../../server/cli/member-flags.ts";
 
-const PLACE: MemberPlace = {
+const PLACE: PodSettings = {
   clusterUid: "uid",
   podName: "x-0",
   peerHostSuffix: "x-peers.ns.svc",
@@ -27,7 +27,7 @@ describe("a member's configuration", () => {
     expect(texts(config.listenPeerUrls)).toEqual(["http://0.0.0.0:2380"]);
     expect(texts(config.listenClientUrls)).toEqual(["http://0.0.0.0:2379"]);
     expect(texts(config.listenMetricsUrls)).toEqual(["http://0.0.0.0:2381"]);
-    expect(peerUrlOf(PLACE)).toBe("http://x-0.x-peers.ns.svc:2380");
+    expect(podPeerUrl(PLACE)).toBe("http://x-0.x-peers.ns.svc:2380");
   });
 
   test("takes clients and peers with TLS beside others, or only them", () => {

@@ -27,7 +27,7 @@ test("flags may stand before and after start, with the value behind or with a si
 
 test("what is not given has etcd's default", () => {
   const flags = flagsOf("start");
-  expect([flags.list("endpoints"), flags.number("retry-delay"), flags.given("discovery-srv")]).toEqual([
+  expect([flags.list("endpoints"), flags.number("retry-delay"), flags.optionalText("discovery-srv")]).toEqual([
     ["127.0.0.1:2379"],
     60_000,
     undefined,

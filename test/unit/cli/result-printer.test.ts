@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { CommandError } from "../../../server/cli/command-error.ts";
-import { resultPrinter, type Result } from "../../../server/cli/result-printer.ts";
+import { resultPrinter, type PrintableResult } from "../../../server/cli/result-printer.ts";
 
-const RESULT: Result = {
+const RESULT: PrintableResult = {
   json: { hash: 7, name: "n" },
   fields: [
     ["Hash", 7],

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import { Backoff } from "../../../server/client/backoff.ts";
 import type { CallOptions } from "../../../server/client/calls.ts";
-import { waitForTurn } from "../../../server/client/leased-turn.ts";
+import { acquireWithLease } from "../../../server/client/leased-turn.ts";
 import { LeaseGrantResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { ManualTiming, settled } from "../../support/manual-timing.ts";
@@ -41,7 +41,7 @@ function leasing() {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
   const wait = (call: (leaseId: bigint, options: CallOptions) => Promise<string>) =>
-    waitForTurn(client, { ttlSeconds: 9, signal: controller.signal }, call, timing);
+    acquireWithLease(client, { ttlSeconds: 9, signal: controller.signal }, call, timing);
   return { timing, log, lateGrants, controller, wait };
 }
 
@@ -53,8 +53,8 @@ test("when the connection breaks while it waits, it asks again with another leas
     return "mine";
   });
   await timing.advance(1000);
-  const { lease, answer } = await turn;
-  expect(answer).toBe("mine");
+  const { lease, response } = await turn;
+  expect(response).toBe("mine");
   expect(log).toEqual([
     "ask with 1 for Infinity",
     "revoke 1",
@@ -71,7 +71,7 @@ test("a grant that is never answered is asked for again", async () => {
   lateGrants.push(new RpcError(Code.DEADLINE_EXCEEDED, "Deadline exceeded"));
   const turn = wait(async () => "mine");
   await timing.advance(1000);
-  expect((await turn).answer).toBe("mine");
+  expect((await turn).response).toBe("mine");
   expect(log).toEqual([]);
   (await turn).lease.stop();
 });
@@ -109,7 +109,7 @@ test("a lease that ends while it waits is replaced", async () => {
     });
   });
   await timing.advance(10_000);
-  expect((await turn).answer).toBe("mine");
+  expect((await turn).response).toBe("mine");
   expect(asked).toEqual([1n, 2n]);
   (await turn).lease.stop();
 });

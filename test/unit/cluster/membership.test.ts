@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { goJsonString } from "../../../server/base/id-json.ts";
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { memberJson, parseDowngrade, parseMemberContext, promoteJson } from "../../../server/cluster/member-json.ts";
 import type { Member } from "../../../server/cluster/member.ts";
 import { Membership } from "../../../server/cluster/membership.ts";
@@ -205,7 +205,7 @@ describe("what is stored", () => {
     membership.setClusterVersion("3.6.0");
     membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
     const again = new Membership(new WriteBuffer(), 1);
-    for (const { key, value } of atOnce(buffer.seal({ index: 1, term: 1, confState: undefined }))) {
+    for (const { key, value } of runToCompletion(buffer.seal({ index: 1, term: 1, confState: undefined }))) {
       const bucket = ({ 0x14: "cluster", 0x17: "members", 0x18: "members_removed" } as const)[key[0]!];
       if (bucket && value) again.load(bucket, key.subarray(1), value);
     }

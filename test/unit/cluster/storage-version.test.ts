@@ -39,21 +39,21 @@ describe("the version of a store", () => {
 describe("the cluster's version", () => {
   test("brings back the row that etcdutl migrate took", () => {
     const { version, written } = storeWith(undefined);
-    expect(version.follow("3.6.0", nothing)).toEqual({ kind: "updated", from: "3.5.0", to: "3.6.0" });
+    expect(version.updateToClusterVersion("3.6.0", nothing)).toEqual({ kind: "updated", from: "3.5.0", to: "3.6.0" });
     expect([version.row, version.detected]).toEqual(["3.6.0", "3.6.0"]);
     expect(written()).toEqual(new TextEncoder().encode("3.6.0"));
-    expect(version.follow("3.6.0", nothing)).toEqual({ kind: "same" });
+    expect(version.updateToClusterVersion("3.6.0", nothing)).toEqual({ kind: "same" });
   });
 
   test("takes the row away when the cluster goes back to 3.5", () => {
     const { version, written } = storeWith("3.6.0");
-    expect(version.follow("3.5.0", nothing)).toEqual({ kind: "updated", from: "3.6.0", to: "3.5.0" });
+    expect(version.updateToClusterVersion("3.5.0", nothing)).toEqual({ kind: "updated", from: "3.6.0", to: "3.5.0" });
     expect([version.row, version.detected, written()]).toEqual([undefined, "3.5.0", "deleted"]);
   });
 
   test("does not take the row away while the log needs a newer release", () => {
     const { version, written } = storeWith("3.6.0");
-    expect(version.follow("3.5.0", () => ({ major: 3, minor: 6 }))).toEqual({
+    expect(version.updateToClusterVersion("3.5.0", () => ({ major: 3, minor: 6 }))).toEqual({
       kind: "refused",
       from: "3.6.0",
       reason:
@@ -65,7 +65,7 @@ describe("the cluster's version", () => {
 
   test("goes up without a look at the log", () => {
     const { version } = storeWith(undefined);
-    expect(version.follow("3.6.0", () => expect.fail("nobody asks")).kind).toBe("updated");
+    expect(version.updateToClusterVersion("3.6.0", () => expect.fail("nobody asks")).kind).toBe("updated");
   });
 
   test.each([
@@ -91,7 +91,7 @@ describe("the cluster's version", () => {
     ],
   ])("leaves the row alone %s", (_, row, term, clusterVersion, expected) => {
     const { version, written } = storeWith(row, term);
-    expect(version.follow(clusterVersion, nothing)).toEqual(expected);
+    expect(version.updateToClusterVersion(clusterVersion, nothing)).toEqual(expected);
     expect([version.row, written()]).toEqual([row, undefined]);
   });
 });

@@ -8,11 +8,18 @@ describe("--auth-token", () => {
     ["--auth-token=", { kind: "none" }],
     [
       "--auth-token=jwt,sign-method=RS256,priv-key=/k,pub-key=/p,ttl=1h30m",
-      { kind: "jwt", signMethod: "RS256", privateKeyFile: "/k", publicKeyFile: "/p", ttlMs: 5_400_000, unknown: [] },
+      {
+        kind: "jwt",
+        signMethod: "RS256",
+        privateKeyFile: "/k",
+        publicKeyFile: "/p",
+        ttlMs: 5_400_000,
+        unknownOptions: [],
+      },
     ],
     [
       "--auth-token=jwt,sign-method=HS256,priv-key=/k,pub-key=,other=x",
-      { kind: "jwt", signMethod: "HS256", publicKeyFile: undefined, ttlMs: 300_000, unknown: ["other"] },
+      { kind: "jwt", signMethod: "HS256", publicKeyFile: undefined, ttlMs: 300_000, unknownOptions: ["other"] },
     ],
   ])("%j", (line, authToken) => {
     expect(run(line).authToken).toMatchObject(authToken);

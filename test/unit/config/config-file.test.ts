@@ -94,7 +94,7 @@ discovery-config:
     const { discovery, initialClusterToken } = run("--config-file /etcd.yml", withFile(text));
     expect(initialClusterToken).toBe("abc");
     expect(discovery).toEqual({
-      kind: "registry",
+      kind: "v3",
       token: "abc",
       endpoints: ["http://a:1", "http://b:2"],
       requestTimeoutMs: 7000,
@@ -123,7 +123,7 @@ discovery-config:
   test("holds v2 discovery under the flags' names", () => {
     const text = "discovery: http://a:1/t\ndiscovery-proxy: http://p:1\ndiscovery-fallback: proxy";
     const { discovery } = run("--config-file /etcd.yml", withFile(text));
-    expect(discovery).toEqual({ kind: "folder", url: "http://a:1/t", proxy: "http://p:1" });
+    expect(discovery).toEqual({ kind: "v2", url: "http://a:1/t", proxy: "http://p:1" });
   });
 
   test("passes over v3 discovery outside of its section, as etcd does", () => {

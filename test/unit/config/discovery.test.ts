@@ -7,7 +7,7 @@ describe("v3 discovery", () => {
   test("takes the token for the cluster's and knows this member alone", () => {
     const { discovery, initialCluster, initialClusterToken } = run(`${V3} --name n`);
     expect(discovery).toMatchObject({
-      kind: "registry",
+      kind: "v3",
       token: "t",
       endpoints: ["http://a:1", "http://b:2"],
       requestTimeoutMs: 5000,
@@ -42,7 +42,7 @@ describe("v2 discovery", () => {
 
   test("takes the whole URL for the cluster's token and knows this member alone", () => {
     const { discovery, initialCluster, initialClusterToken } = run(`--discovery ${URL} --name n`);
-    expect(discovery).toEqual({ kind: "folder", url: URL, proxy: undefined });
+    expect(discovery).toEqual({ kind: "v2", url: URL, proxy: undefined });
     expect(initialCluster).toMatchObject([{ name: "n", peerUrls: [{ text: "http://localhost:2380" }] }]);
     expect(initialClusterToken).toBe(URL);
   });

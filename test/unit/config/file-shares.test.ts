@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fileShares } from "../../../server/config/file-shares.ts";
+import { computeMaxConnections } from "../../../server/config/file-shares.ts";
 
 test.each([
   [256, { clientConnections: 99, peerConnections: 25 }],
@@ -8,5 +8,5 @@ test.each([
   [1_048_576, { clientConnections: 837_756, peerConnections: 1024 }],
   [64, { clientConnections: 16, peerConnections: 16 }],
 ])("of %i open files clients and peers have their shares, and the log and the store the rest", (max, shares) => {
-  expect(fileShares(max)).toEqual(shares);
+  expect(computeMaxConnections(max)).toEqual(shares);
 });

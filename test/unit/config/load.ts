@@ -1,7 +1,7 @@
 import { loadConfig } from "../../../server/config/load-config.ts";
 import type { LoadedConfig } from "../../../server/config/load-config.ts";
 import type { Config } from "../../../server/config/config.ts";
-import type { Refusal } from "../../../server/config/refusal.ts";
+import type { ConfigRefusal } from "../../../server/config/refusal.ts";
 
 interface Surroundings {
   readonly env?: Readonly<Record<string, string>>;
@@ -36,7 +36,7 @@ export function warningsOf(line: string, surroundings: Surroundings = {}): reado
 }
 
 /** The refusal of a start. */
-export function refused(line: string, surroundings: Surroundings = {}): Pick<Refusal, "exitCode" | "message"> {
+export function refused(line: string, surroundings: Surroundings = {}): Pick<ConfigRefusal, "exitCode" | "message"> {
   const loaded = load(line, surroundings);
   if (loaded.kind !== "refused") throw new Error(`not refused: ${loaded.kind}`);
   return { exitCode: loaded.exitCode, message: loaded.message };

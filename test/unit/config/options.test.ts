@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { ALIASES } from "../../../server/config/aliases.ts";
 import { parseOptionValue } from "../../../server/config/option-value.ts";
-import { ALL_FLAGS, OPTION_GROUPS, flagNamed } from "../../../server/config/options.ts";
+import { ALL_FLAGS, OPTION_GROUPS, findFlag } from "../../../server/config/options.ts";
 
 const etcdFlags = readFileSync(new URL("etcd-flags.txt", import.meta.url), "utf8")
   .trim()
@@ -36,8 +36,8 @@ describe("the table of options", () => {
   test("gives an old name the kind, the default and the status of what replaced it", () => {
     expect(ALIASES).toHaveLength(23);
     for (const alias of ALIASES.filter((row) => "flag" in row)) {
-      const { kind, default: byDefault, status } = flagNamed(alias.flag)!;
-      expect(flagNamed(alias.name)).toMatchObject({ kind, default: byDefault, status });
+      const { kind, default: byDefault, status } = findFlag(alias.flag)!;
+      expect(findFlag(alias.name)).toMatchObject({ kind, default: byDefault, status });
     }
   });
 
@@ -49,6 +49,6 @@ describe("the table of options", () => {
     "experimental-watch-progress-notify-interval watch-progress-notify-interval feature-gates",
     "experimental-initial-corrupt-check snapshot-catchup-entries heartbeat-interval election-timeout",
   ])("counts as working what no cluster starts without: %s", (names) => {
-    for (const name of names.split(" ")) expect(flagNamed(name)?.status, name).toBe("works");
+    for (const name of names.split(" ")) expect(findFlag(name)?.status, name).toBe("works");
   });
 });

@@ -16,7 +16,7 @@ describe("a command line in Go's syntax", () => {
     ["-auto-tls=F", { "auto-tls": "F" }],
     ["--name a --", { name: "a" }],
   ])("%s becomes %j", (line, given) => {
-    expect(parseArguments(line.split(" "))).toEqual({ kind: "given", given: new Map(Object.entries(given)) });
+    expect(parseArguments(line.split(" "))).toEqual({ kind: "parsed", rawSettings: new Map(Object.entries(given)) });
   });
 
   test("lets the later of two win", () => {

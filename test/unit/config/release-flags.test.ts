@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
-import { ALIASES, replacementOf } from "../../../server/config/aliases.ts";
+import { ALIASES, aliasReplacement } from "../../../server/config/aliases.ts";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import type { Option } from "../../../server/config/option.ts";
-import { ALL_FLAGS, flagNamed } from "../../../server/config/options.ts";
+import { ALL_FLAGS, findFlag } from "../../../server/config/options.ts";
 import type { FlagRow } from "../../support/flag-row.ts";
 
 function load(release: string, flags: string, env: Record<string, string> = {}) {
@@ -106,9 +106,9 @@ describe.each(["3.6", "3.7"])("as %s, an experimental flag", (release) => {
   });
 
   test.each(ALIASES)("warns with the new name of $name", (alias) => {
-    const value = must(flagNamed(alias.name)).default;
+    const value = must(findFlag(alias.name)).default;
     expect(load(release, `--${alias.name}=${value}`)).toMatchObject({
-      warnings: warningWith(`Use '${replacementOf(alias, value)}'`),
+      warnings: warningWith(`Use '${aliasReplacement(alias, value)}'`),
     });
   });
 });

@@ -7,7 +7,7 @@ import { run } from "./load.ts";
 
 const ADDRESSES: Readonly<Record<string, string>> = { vm: "127.0.0.1", a: "10.0.0.1" };
 const sameUrls = sameUrlsByAddress({
-  addressOf: async (host) => ADDRESSES[host] ?? host,
+  resolveHost: async (host) => ADDRESSES[host] ?? host,
   clock: new ManualClock(),
   logger: silentLogger,
 });

@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
-import { ClusterContact } from "../../../server/consensus/cluster-contact.ts";
+import { QuorumCheck } from "../../../server/consensus/cluster-contact.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 test("hears from the cluster by a read index that no reader takes for its own", async () => {
   const asked: Uint8Array[] = [];
   let id = 0n;
-  const contact = new ClusterContact({
-    ask: (context) => void asked.push(context),
+  const contact = new QuorumCheck({
+    requestReadIndex: (context) => void asked.push(context),
     clock: new ManualClock(),
     nextId: () => ++id,
     timeoutMs: 1000,
   });
-  const heard = contact.hear();
+  const heard = contact.confirmLeader();
   await new Promise(setImmediate);
   const [context = new Uint8Array()] = asked;
   expect(context).toHaveLength(9);

@@ -6,18 +6,18 @@ import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 
 /** A member that has started just now; `claimants`: those in its mark. */
-function started(claimants: readonly NodeId[] | undefined) {
+function started(reporters: readonly NodeId[] | undefined) {
   const clock = new ManualClock();
   const warn = vi.fn<(message: string) => void>();
   const world = { hasHadLeader: false };
   const electionHold = new ElectionHold({
     clock,
     logger: { ...silentLogger, warn },
-    past: claimants && { claimants, advice: "ask a person" },
+    pastRemoval: reporters && { reporters, advice: "ask a person" },
     hasHadLeader: () => world.hasHadLeader,
   });
   clock.every(100, () => {
-    electionHold.look();
+    electionHold.tick();
   });
   return { clock, warn, world, electionHold };
 }
@@ -34,21 +34,21 @@ test.each<[string, readonly NodeId[] | undefined, boolean, number, boolean]>([
   const { clock, world, electionHold } = started(claimants);
   world.hasHadLeader = hasHadLeader;
   clock.advance(afterMs);
-  expect(electionHold.isOn).toBe(isOn);
+  expect(electionHold.isActive).toBe(isOn);
   for (const type of [MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]) {
-    expect(electionHold.refuses(type)).toBe(isOn);
+    expect(electionHold.shouldDrop(type)).toBe(isOn);
   }
   for (const type of [MessageType.App, MessageType.Heartbeat, MessageType.Snap]) {
-    expect(electionHold.refuses(type), "it can be led").toBe(false);
+    expect(electionHold.shouldDrop(type), "it can be led").toBe(false);
   }
 });
 
 test("a member that ends elects nobody any more, though it has a leader", () => {
   const { clock, world, electionHold } = started(undefined);
   world.hasHadLeader = true;
-  electionHold.end();
+  electionHold.holdUntilExit();
   clock.advance(HOUR_MS);
-  expect(electionHold.isOn).toBe(true);
+  expect(electionHold.isActive).toBe(true);
 });
 
 test("the log says what is waited for and what to do, once a minute", () => {

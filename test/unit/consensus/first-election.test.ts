@@ -8,11 +8,11 @@ const ELECTION_TICKS = 10;
 const CALLERS_TICKS = 12;
 
 /** Ticks after member 1 has started again, until it leads. */
-function ticksToLead(callersTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
+function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
   const group = new RawNodeGroup({ voters, learners }, { preVote: true });
   const start = { selfId: 1n, peers: [], isFresh: false, log: { hardState: { term: 3, vote: 0n } } };
-  const timing = { electionTicks: ELECTION_TICKS, callersTicks, preVote: true };
-  const election = new FirstElection(start, group.node(1n), timing, { hasMetAll: true });
+  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks, preVote: true };
+  const election = new FirstElection(start, group.node(1n), timing, { hasAllLogEnds: true });
   election.advance();
   for (let tick = 1; tick < 200; tick++) {
     election.tick();
@@ -37,12 +37,12 @@ test("one of several voters waits for its random time alone, and a learner never
 function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, allMetAtTick = 1 } = {}) {
   const node = group.restart(id);
   const start = { selfId: id, peers: [], isFresh: false, log: group.storages.get(id)!.initialState() };
-  const timing = { electionTicks: ELECTION_TICKS, callersTicks: CALLERS_TICKS, preVote };
-  const guard = { hasMetAll: false };
+  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: CALLERS_TICKS, preVote };
+  const guard = { hasAllLogEnds: false };
   const election = new FirstElection(start, node, timing, guard);
   election.advance();
   for (let ticks = 1; ticks < 200; ticks++) {
-    guard.hasMetAll = ticks >= allMetAtTick;
+    guard.hasAllLogEnds = ticks >= allMetAtTick;
     for (const other of group.nodes.keys()) {
       if (other === id) election.tick();
       else group.tick(other, 1);
@@ -114,8 +114,8 @@ test.each([
   const voters = [1n, 2n, 3n];
   const group = new RawNodeGroup({ voters });
   const start = { selfId, peers: voters.map((id) => ({ id })), isFresh, log: { hardState: { term: 1, vote: 0n } } };
-  const timing = { electionTicks: ELECTION_TICKS, callersTicks: CALLERS_TICKS, preVote: true };
-  new FirstElection(start, group.node(selfId), timing, { hasMetAll: true }).onCalled();
+  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: CALLERS_TICKS, preVote: true };
+  new FirstElection(start, group.node(selfId), timing, { hasAllLogEnds: true }).onPeerConnected();
   group.settle();
   expect(group.node(3n).basicStatus().leader).toBe(leader);
 });

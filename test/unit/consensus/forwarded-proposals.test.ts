@@ -21,7 +21,7 @@ function setUp() {
       taken.push(Buffer.from(entries[0]?.data ?? []).toString());
       return "accepted";
     },
-    termInOffice: () => world.term,
+    leaderTerm: () => world.term,
     mayBeReplaced: () => world.mayBeReplaced,
     maxWaitMs: 1000,
   });
@@ -30,27 +30,27 @@ function setUp() {
 
 test("raft has a proposal at once if it takes it", () => {
   const { proposals, taken } = setUp();
-  proposals.take(proposal("a"));
+  proposals.submit(proposal("a"));
   expect(taken).toEqual(["a"]);
 });
 
 test.each(["canPropose", "isDropping"] as const)("what cannot be proposed waits until it can: %s", (reason) => {
   const { proposals, taken, world, clock } = setUp();
   world[reason] = !world[reason];
-  for (const text of ["a", "b"]) proposals.take(proposal(text));
+  for (const text of ["a", "b"]) proposals.submit(proposal(text));
   clock.advance(990);
   expect(taken).toEqual([]);
   world[reason] = !world[reason];
   clock.advance(10);
   expect(taken).toEqual([]);
-  for (const text of ["c", "d"]) proposals.take(proposal(text));
+  for (const text of ["c", "d"]) proposals.submit(proposal(text));
   expect(taken).toEqual(["c", "d"]);
 });
 
 test("what waited is proposed once, in its order", () => {
   const { proposals, taken, world, clock } = setUp();
   world.isDropping = true;
-  for (const text of ["a", "b"]) proposals.take(proposal(text));
+  for (const text of ["a", "b"]) proposals.submit(proposal(text));
   clock.advance(50);
   world.isDropping = false;
   clock.advance(10);
@@ -61,7 +61,7 @@ test("what waited is proposed once, in its order", () => {
 test("what waited while this member stood still goes to no new leader", () => {
   const { proposals, taken, world, clock } = setUp();
   world.canPropose = false;
-  proposals.take(proposal("a"));
+  proposals.submit(proposal("a"));
   world.mayBeReplaced = true;
   clock.advance(10);
   world.mayBeReplaced = false;
@@ -74,7 +74,7 @@ describe("what came while a leader stood still", () => {
   test("is proposed when the cluster has confirmed that it still leads", () => {
     const { proposals, taken, world, clock } = setUp();
     world.canPropose = false;
-    proposals.takeInOffice(proposal("a"));
+    proposals.submitAfterPause(proposal("a"));
     clock.advance(10);
     world.canPropose = true;
     clock.advance(10);
@@ -83,7 +83,7 @@ describe("what came while a leader stood still", () => {
 
   test.each([undefined, 4])("goes to no other leader: it leads in term %s now", (term) => {
     const { proposals, taken, world, clock } = setUp();
-    proposals.takeInOffice(proposal("a"));
+    proposals.submitAfterPause(proposal("a"));
     world.term = term;
     clock.advance(10);
     world.term = 3;
@@ -93,12 +93,12 @@ describe("what came while a leader stood still", () => {
 
   test("is taken back by a follower that hangs up, and by no other", () => {
     const { proposals, taken, clock } = setUp();
-    proposals.takeInOffice(proposal("a"));
-    proposals.hangUp(3n);
+    proposals.submitAfterPause(proposal("a"));
+    proposals.onPeerDisconnected(3n);
     clock.advance(10);
     expect(taken).toEqual(["a"]);
-    proposals.takeInOffice(proposal("b"));
-    proposals.hangUp(2n);
+    proposals.submitAfterPause(proposal("b"));
+    proposals.onPeerDisconnected(2n);
     clock.advance(10);
     expect(taken).toEqual(["a"]);
   });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { joinedMessages } from "../../../server/consensus/joined-messages.ts";
+import { mergeMessages } from "../../../server/consensus/joined-messages.ts";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
 
@@ -31,7 +31,7 @@ test.each<[string, Message[], Message[]]>([
   ],
   ["acknowledgements", [ack(5), ack(5), ack(8)], [ack(8)]],
 ])("joined: %s", (_, messages, expected) => {
-  expect(joinedMessages(messages)).toEqual(expected);
+  expect(mergeMessages(messages)).toEqual(expected);
 });
 
 test.each<[string, Message[]]>([
@@ -45,5 +45,5 @@ test.each<[string, Message[]]>([
   ["acknowledgements of two terms", [ack(5), ack(8, { term: 2 })]],
   ["heartbeats", [heartbeat, heartbeat]],
 ])("left as they are: %s", (_, messages) => {
-  expect(joinedMessages(messages)).toEqual(messages);
+  expect(mergeMessages(messages)).toEqual(messages);
 });

@@ -14,7 +14,7 @@ import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 function group(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }): RawNodeGroup {
   const members = new RawNodeGroup(confState, { stepDownOnRemoval: true });
   const leaving = new Map([...members.nodes].map(([id, node]) => [id, new LeavingLeader(node)]));
-  members.beforeApplied = (id) => leaving.get(id)?.handOver();
+  members.beforeApplied = (id) => leaving.get(id)?.transferIfLeaving();
   return members;
 }
 
@@ -78,21 +78,21 @@ describe("a leader that is asked for a change that leaves it out", () => {
     members.settle();
     members.cutOff.clear();
     const leaving = new LeavingLeader(leader);
-    expect(leaving.handsOverBefore(removal(1n))).toBe(true);
-    expect(leaving.handsOverBefore(removal(1n))).toBe(true);
+    expect(leaving.transferBeforeRemoval(removal(1n))).toBe(true);
+    expect(leaving.transferBeforeRemoval(removal(1n))).toBe(true);
     members.settle();
     expect(leaderOf(members, 2n)).toBe(3n);
-    expect(leaving.handsOverBefore(removal(1n))).toBe(false);
+    expect(leaving.transferBeforeRemoval(removal(1n))).toBe(false);
   });
 
   test("takes it all the same if nobody takes over", () => {
     const members = group({ voters: [1n, 2n, 3n] });
     const leaving = new LeavingLeader(members.elect(1n));
     members.cutOff.add(2n).add(3n);
-    expect(leaving.handsOverBefore(removal(1n))).toBe(true);
+    expect(leaving.transferBeforeRemoval(removal(1n))).toBe(true);
     members.tick(1n, 10);
     expect(members.node(1n).basicStatus()).toMatchObject({ role: "leader", leadTransferee: 0n });
-    expect(leaving.handsOverBefore(removal(1n))).toBe(false);
+    expect(leaving.transferBeforeRemoval(removal(1n))).toBe(false);
   });
 
   test.each([
@@ -101,7 +101,7 @@ describe("a leader that is asked for a change that leaves it out", () => {
     ["it is no such change", [1n, 2n, 3n], []],
   ])("does nothing of the kind when %s", (_, voters, entries) => {
     const members = group({ voters });
-    expect(new LeavingLeader(members.elect(1n)).handsOverBefore(entries)).toBe(false);
+    expect(new LeavingLeader(members.elect(1n)).transferBeforeRemoval(entries)).toBe(false);
   });
 });
 

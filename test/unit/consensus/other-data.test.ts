@@ -1,25 +1,25 @@
 import { expect, test, vi } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
-import { OtherData } from "../../../server/consensus/other-data.ts";
-import type { DataDifference } from "../../../server/ports/peer-handlers.ts";
+import { IncompatiblePeers } from "../../../server/consensus/other-data.ts";
+import type { DataMismatch } from "../../../server/ports/peer-handlers.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
 
-function told(voters: readonly NodeId[], notes: readonly (readonly [NodeId, DataDifference])[], mayBeOutlived = true) {
-  const client = { onOtherData: vi.fn<(isOutvoted: boolean) => void>() };
-  const onOutlived = vi.fn<(by: readonly NodeId[]) => void>();
+function told(voters: readonly NodeId[], notes: readonly (readonly [NodeId, DataMismatch])[], mayBeSuperseded = true) {
+  const client = { onOriginMismatch: vi.fn<(isOutvoted: boolean) => void>() };
+  const onSuperseded = vi.fn<(by: readonly NodeId[]) => void>();
   const logger = { ...silentLogger, error: vi.fn<typeof silentLogger.error>() };
-  const data = new OtherData({
+  const data = new IncompatiblePeers({
     logger,
     raft: new RawNodeGroup({ voters }).node(1n),
     client,
-    mayBeOutlived,
-    onOutlived,
+    mayBeSuperseded,
+    onSuperseded,
   });
-  for (const [peer, difference] of notes) data.note(peer, difference);
+  for (const [peer, difference] of notes) data.report(peer, difference);
   return {
-    verdicts: client.onOtherData.mock.calls.map(([isOutvoted]) => isOutvoted),
-    outlivedBy: onOutlived.mock.calls.flat(),
+    verdicts: client.onOriginMismatch.mock.calls.map(([isOutvoted]) => isOutvoted),
+    outlivedBy: onSuperseded.mock.calls.flat(),
     lines: logger.error.mock.calls.length,
   };
 }
@@ -32,14 +32,14 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
 ])("other data at %s", (_, voters, peers, expected) => {
   const { verdicts } = told(
     voters,
-    peers.map((peer) => [peer, "beginning"]),
+    peers.map((peer) => [peer, "origin"]),
   );
   expect(verdicts).toEqual(expected);
 });
 
 // Six differences, and that this member holds the data alone.
 test("peers that have lost their disks never end this member, nor do those that know it with another one and do not work", () => {
-  const notes = [2n, 3n, 77n].flatMap((peer) => [[peer, "their-disk"] as const, [peer, "our-disk"] as const]);
+  const notes = [2n, 3n, 77n].flatMap((peer) => [[peer, "peer-lost-disk"] as const, [peer, "self-lost-disk"] as const]);
   expect(told([1n, 2n, 3n], notes)).toEqual({ verdicts: [], outlivedBy: [], lines: 7 });
 });
 
@@ -49,11 +49,11 @@ test.each<[string, readonly NodeId[], readonly NodeId[], boolean, readonly (read
   ["both others of three end it", [1n, 2n, 3n], [2n, 3n], true, [[2n, 3n]]],
   ["a member that has been in service goes on, whoever says it", [1n], [2n, 3n], false, []],
 ])("clusters that work without this member, and know it with another disk: %s", (_, voters, peers, may, outlivedBy) => {
-  const notes = peers.map((peer) => [peer, "outlived"] as const);
+  const notes = peers.map((peer) => [peer, "superseded"] as const);
   expect(told(voters, notes, may)).toEqual({ verdicts: [], outlivedBy, lines: peers.length });
 });
 
 test("strangers by any number of names are told of a hundred times", () => {
-  const notes = Array.from({ length: 1000 }, (_, i) => [BigInt(i + 2), "our-disk"] as const);
+  const notes = Array.from({ length: 1000 }, (_, i) => [BigInt(i + 2), "self-lost-disk"] as const);
   expect(told([1n], notes).lines).toBe(100);
 });

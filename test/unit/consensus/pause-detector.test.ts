@@ -18,15 +18,15 @@ describe("a member that may have missed something", () => {
     pauseDetector = new PauseDetector({
       clock,
       tickMs: TICK_MS,
-      hearCluster: () => {
+      confirmLeader: () => {
         const answer = Promise.withResolvers<void>();
         answers.push(answer);
         return answer.promise;
       },
-      onStandstill: (stoodMs) => happened.push(`stood ${String(stoodMs)}`),
+      onPause: (stoodMs) => happened.push(`stood ${String(stoodMs)}`),
       onCurrent: (sinceMs) => happened.push(`current since ${String(clock.nowMs - sinceMs)}`),
     });
-    clock.every(TICK_MS, () => pauseDetector.look());
+    clock.every(TICK_MS, () => pauseDetector.check());
   });
 
   test("is current as long as its ticks come", () => {
@@ -38,14 +38,14 @@ describe("a member that may have missed something", () => {
   test("is not after a standstill, whoever asks first, until the cluster has been heard", async () => {
     clock.nowMs += 4000;
     expect(pauseDetector.isCurrent).toBe(false);
-    expect(pauseDetector.stoodMs).toBe(4000);
+    expect(pauseDetector.pauseMs).toBe(4000);
     expect(happened).toEqual(["stood 4000"]);
     clock.advance(TICK_MS);
     expect(pauseDetector.isCurrent).toBe(false);
     answers[0]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(true);
-    expect(pauseDetector.stoodMs).toBe(0);
+    expect(pauseDetector.pauseMs).toBe(0);
     expect(happened).toEqual(["stood 4000", "current since 4100"]);
   });
 
@@ -54,7 +54,7 @@ describe("a member that may have missed something", () => {
     clock.unixMs = () => unixMs() + 60_000;
     clock.suspendedMs = () => 60_000;
     expect(pauseDetector.isCurrent).toBe(false);
-    expect(pauseDetector.stoodMs).toBe(60_000);
+    expect(pauseDetector.pauseMs).toBe(60_000);
     expect(happened).toEqual(["stood 0"]);
   });
 
@@ -67,7 +67,7 @@ describe("a member that may have missed something", () => {
 
   test("asks again when nobody answers", async () => {
     clock.nowMs += 4000;
-    pauseDetector.look();
+    pauseDetector.check();
     answers[0]?.reject(new Error("no leader"));
     await settle();
     clock.advance(TICK_MS);
@@ -78,9 +78,9 @@ describe("a member that may have missed something", () => {
 
   test("does not take an answer from before the last standstill", async () => {
     clock.nowMs += 4000;
-    pauseDetector.look();
+    pauseDetector.check();
     clock.nowMs += 2000;
-    pauseDetector.look();
+    pauseDetector.check();
     answers[0]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(false);
@@ -90,8 +90,8 @@ describe("a member that may have missed something", () => {
   });
 
   test("is not current in a new office either", async () => {
-    pauseDetector.doubt();
-    expect([pauseDetector.isCurrent, pauseDetector.stoodMs]).toEqual([false, 0]);
+    pauseDetector.requireConfirmation();
+    expect([pauseDetector.isCurrent, pauseDetector.pauseMs]).toEqual([false, 0]);
     answers[0]?.resolve();
     await settle();
     expect(pauseDetector.isCurrent).toBe(true);

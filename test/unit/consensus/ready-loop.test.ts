@@ -47,7 +47,7 @@ function settle(): Promise<void> {
 class TurnClock extends ManualClock {
   #next: (() => void)[] = [];
 
-  override nextTurn(run: () => void): void {
+  override nextIteration(run: () => void): void {
     this.#next.push(run);
   }
 
@@ -121,7 +121,7 @@ describe("the ready loop", () => {
       } as unknown as Wal,
       network: {
         send: (messages: readonly Message[]) => sent.push([...messages]),
-        isFlowing: () => isFlowing,
+        canSendNow: () => isFlowing,
       } as unknown as Network,
       client: {
         proposals: {
@@ -169,11 +169,11 @@ describe("the ready loop", () => {
 
   test("sends at once if it is told to, unless it has stopped", async () => {
     readies.push({ ...NO_READY, messages: [message({})] });
-    loop.turnNow();
+    loop.runNow();
     expect(sent).toEqual([[message({})]]);
     await loop.stop();
     readies.push({ ...NO_READY, messages: [message({})] });
-    loop.turnNow();
+    loop.runNow();
     expect(sent).toHaveLength(1);
   });
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
-import { RollbackGuard } from "../../../server/consensus/rollback-guard.ts";
+import { OlderCopyGuard } from "../../../server/consensus/rollback-guard.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
 import { emptyLog, silentLogger } from "../../support/peer-member.ts";
@@ -12,12 +12,12 @@ const WITNESS = 9n;
 function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
   const group = new RawNodeGroup({ voters }, { preVote });
   const removed = new Set<NodeId>();
-  const guards = new Map<NodeId, RollbackGuard>();
+  const guards = new Map<NodeId, OlderCopyGuard>();
   const run = (without: readonly NodeId[]): readonly NodeId[] => {
     group.cutOff.clear();
     for (const id of without) group.cutOff.add(id);
     for (let tick = 0; tick < 300; tick++) {
-      for (const guard of guards.values()) guard.look();
+      for (const guard of guards.values()) guard.tick();
       for (const id of voters) if (guards.get(id)?.mayCampaign ?? true) group.tick(id, 1);
       group.settle();
     }
@@ -30,17 +30,17 @@ function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVot
   const failures: unknown[] = [];
   const members = { isKnown: (id: NodeId) => voters.includes(id), isRemoved: (id: NodeId) => removed.has(id) };
   for (const id of copies) {
-    const guard = new RollbackGuard({
+    const guard = new OlderCopyGuard({
       members,
       onFailure: (error) => void failures.push(error),
       raft: group.node(id),
-      log: group.storages.get(id)!,
+      logId: group.storages.get(id)!,
       logger: silentLogger,
     });
-    guard.onRemembered(WITNESS, 100);
+    guard.onRecordedIndex(WITNESS, 100);
     guards.set(id, guard);
   }
-  group.isDropped = (message) => guards.get(message.to)?.refuses(message) ?? false;
+  group.isDropped = (message) => guards.get(message.to)?.shouldDrop(message) ?? false;
   return { group, guards, removed, failures, run };
 }
 
@@ -55,10 +55,10 @@ test.each([
   (_, voters, copies, preVote) => {
     const { group, guards, run } = rolledBack(voters, copies, preVote);
     expect(run([1n])).toEqual([]);
-    expect(guards.get(2n)?.appliedToRemember()).toBe(0);
+    expect(guards.get(2n)?.appliedIndexToReport()).toBe(0);
     expect(run([])).toEqual([1n]);
     for (const id of voters) expect(group.applied.get(id)).toEqual(["acknowledged"]);
-    expect(guards.get(2n)?.appliedToRemember()).toBe(4);
+    expect(guards.get(2n)?.appliedIndexToReport()).toBe(4);
     expect(run([1n])).toHaveLength(voters.length > 2 ? 1 : 0);
   },
 );
@@ -73,7 +73,7 @@ test("a copy of a lone voter does not lead before those who know better are remo
 test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
   const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
   expect(run([3n])).toEqual([]);
-  guards.get(2n)?.onMet(3n, { ...emptyLog.end(), index: 2, term: 2 });
+  guards.get(2n)?.onFirstContact(3n, { ...emptyLog.end(), index: 2, term: 2 });
   expect(run([3n])).toEqual([1n]);
 });
 
@@ -84,7 +84,7 @@ test.each([
   ["is not spoken of", { appliedIndex: 3, voters: [] }, []],
 ])("a copy waits for a voter that is away, unless a peer has applied its removal: one that %s", (_, said, leaders) => {
   const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
-  guards.get(2n)?.onMet(1n, { index: 3, term: 2, print: 0, appliedTerm: 2, ...said });
+  guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...said });
   expect(run([3n])).toEqual(leaders);
 });
 
@@ -94,9 +94,9 @@ test("a copy has not caught up while its leader has committed more", () => {
   group.cutOff.clear();
   group.elect(1n);
   const told = (commit: number): number => {
-    guard.refuses(makeMessage({ type: MessageType.App, to: 2n, commit }));
-    guard.look();
-    return guard.appliedToRemember();
+    guard.shouldDrop(makeMessage({ type: MessageType.App, to: 2n, commit }));
+    guard.tick();
+    return guard.appliedIndexToReport();
   };
   expect([told(50), told(4)]).toEqual([0, 4]);
 });
@@ -104,7 +104,7 @@ test("a copy has not caught up while its leader has committed more", () => {
 test("another request contradicts a log only under the same index and term", () => {
   const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
   const end = guard.end();
-  const changes = [{}, { print: 1 }, { print: 0 }, { print: 1, term: 9 }, { print: 1, index: 9 }];
+  const changes = [{}, { fingerprint: 1 }, { print: 0 }, { fingerprint: 1, term: 9 }, { fingerprint: 1, index: 9 }];
   expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
 });
 
@@ -112,7 +112,7 @@ test("a leader takes back the heartbeat that would end a follower on an older co
   const { group, guards, run } = rolledBack([1n, 2n], [1n]);
   run([]);
   group.tick(1n, 1);
-  expect([4, 2].map((index) => guards.get(1n)?.onMet(2n, { ...emptyLog.end(), index, term: 2 }))).toEqual([
+  expect([4, 2].map((index) => guards.get(1n)?.onFirstContact(2n, { ...emptyLog.end(), index, term: 2 }))).toEqual([
     false,
     true,
   ]);
@@ -137,6 +137,6 @@ test("a copy that has elected itself alone ends when a member calls that it has 
     [7n, 0],
     [8n, 1],
   ] as const)
-    guards.get(1n)?.onRemembered(by, applied);
+    guards.get(1n)?.onRecordedIndex(by, applied);
   expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has since joined") }]);
 });

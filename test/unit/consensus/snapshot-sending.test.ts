@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { SnapshotSending } from "../../../server/consensus/snapshot-sending.ts";
+import { SnapshotDispatcher } from "../../../server/consensus/snapshot-sending.ts";
 import type { OfferedSnapshot } from "../../../server/ports/log.ts";
 import type { SnapshotBody } from "../../../server/ports/network.ts";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
@@ -14,7 +14,7 @@ function wish(term: number): Message {
 function sendingWith(offered: OfferedSnapshot | undefined) {
   const reportSnapshot = vi.fn();
   const sent: { readonly message: Message; readonly body: SnapshotBody }[] = [];
-  const sending = new SnapshotSending({
+  const sending = new SnapshotDispatcher({
     raft: { reportSnapshot, status: () => ({ progress: new Map() }) as never },
     log: { firstIndex: () => 5 },
     retention: { hold: () => ({ isSending: true, sizeBytes: 0 }) },

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import {
   initialClusterText,
-  inOrder,
+  sortByRegistration,
   isFull,
   parseSize,
   registryKeys,
@@ -34,7 +34,7 @@ test.each([
 });
 
 test("who came first counts, and what is no member does not", () => {
-  const members = inOrder([member("b", 7), member("x", 1, "garbage"), member("c", 9), member("a", 3)]);
+  const members = sortByRegistration([member("b", 7), member("x", 1, "garbage"), member("c", 9), member("a", 3)]);
   expect(members.map(({ key }) => key)).toEqual(["a", "b", "c"]);
   expect(initialClusterText(members, 2)).toBe("a=http://a:1,b=http://b:1");
 });

@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { dnsMembers, type DnsQuestion, type NameResolver } from "../../../server/discovery/dns-members.ts";
+import { dnsMembers, type DnsDiscoveryOptions, type NameResolver } from "../../../server/discovery/dns-members.ts";
 import { parseServerUrls } from "../../../server/config/server-url.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 
@@ -24,7 +24,7 @@ function ask(records: Records, advertised: string, serviceName?: string): Promis
   return dnsMembers(question(resolverOf(records), advertised, serviceName));
 }
 
-function question(resolver: NameResolver, advertised: string, serviceName?: string): DnsQuestion {
+function question(resolver: NameResolver, advertised: string, serviceName?: string): DnsDiscoveryOptions {
   const urls = parseServerUrls(advertised);
   if (!urls.ok) throw new Error(urls.reason);
   return { domain: "example.org", serviceName, selfName: "me", advertised: urls.value, resolver, logger: silentLogger };

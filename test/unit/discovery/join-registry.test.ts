@@ -32,7 +32,7 @@ class FakeRegistry implements Registry {
     this.add(key, peers);
   }
 
-  changed(_prefix: string, fromRevision: bigint): Promise<void> {
+  waitForChange(_prefix: string, fromRevision: bigint): Promise<void> {
     this.#attempt();
     if (this.#revision >= fromRevision) return Promise.resolve();
     return new Promise((resolve) => this.#waiting.push(resolve));

@@ -4,7 +4,7 @@ import {
   NoV2KeysError,
   UnavailableError,
   V2KeysError,
-  type V2Answer,
+  type V2Response,
   type V2Keys,
   type V2Node,
 } from "../../../server/discovery/v2-keys.ts";
@@ -34,7 +34,7 @@ class FakeKeys implements V2Keys {
     return node;
   }
 
-  async get(path: string): Promise<V2Answer> {
+  async get(path: string): Promise<V2Response> {
     this.#attempt(`get ${path}`);
     if (path === FOLDER) {
       const config = { key: "/t/_config", value: "", createdIndex: 1, modifiedIndex: 1, nodes: [] };
@@ -46,14 +46,14 @@ class FakeKeys implements V2Keys {
     return { index: this.#index, node };
   }
 
-  async create(path: string, value: string): Promise<V2Answer> {
+  async create(path: string, value: string): Promise<V2Response> {
     this.#attempt(`create ${path} ${value}`);
     const name = path.slice(FOLDER.length + 1);
     if (this.#changes.some(({ key }) => key === `/t/${name}`)) throw new V2KeysError(105, "105: Key already exists");
     return { index: this.#index, node: this.add(name, value) };
   }
 
-  async changeAfter(index: number, path: string, scope: "key" | "folder"): Promise<V2Answer> {
+  async waitForChange(index: number, path: string, scope: "key" | "folder"): Promise<V2Response> {
     this.#attempt(`wait ${scope} ${path} after ${String(index)}`);
     for (;;) {
       const node = this.#changes.find(

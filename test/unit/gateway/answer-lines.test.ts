@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { AnswerLines } from "../../../server/gateway/answer-lines.ts";
+import { ResponseLines } from "../../../server/gateway/answer-lines.ts";
 import { decodeRequest } from "../../../server/gateway/json-codec.ts";
 import { KV, RangeResponseSchema, type TxnRequest } from "../../../server/proto/gen/rpc_pb.js";
 import { bindService, type Implementation } from "../../../server/rpc/service.ts";
@@ -14,7 +14,7 @@ const methodOf = (name: string) => {
 
 test("answers of a stream keep their order, though large ones are translated in another thread", async () => {
   const lines: string[] = [];
-  const answers = new AnswerLines(methodOf("Range"), {
+  const answers = new ResponseLines(methodOf("Range"), {
     send: (line) => lines.push(line) > 0,
     drained: () => Promise.resolve(),
   });

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import type { CallMemory } from "../../../server/memory/call-memory.ts";
-import { jsonTexts } from "../../../server/gateway/json-texts.ts";
+import { splitJsonStream } from "../../../server/gateway/json-texts.ts";
 
 /** How many values there are, what stays counted after them, and how many turns of the event loop they took. */
 async function read(pieces: readonly string[]): Promise<{ values: number; keptBytes: number; turns: number }> {
@@ -11,7 +11,7 @@ async function read(pieces: readonly string[]): Promise<{ values: number; keptBy
     turns++;
     counting = setImmediate(count);
   });
-  const values = await Readable.from(jsonTexts(Readable.from(pieces), 1_000_000, memory)).toArray();
+  const values = await Readable.from(splitJsonStream(Readable.from(pieces), 1_000_000, memory)).toArray();
   clearImmediate(counting);
   return { values: values.length, keptBytes, turns };
 }

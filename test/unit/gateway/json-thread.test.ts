@@ -11,8 +11,8 @@ function job(bytes: number) {
 test("who has little to translate does not wait for all who have much", async () => {
   const thread = new JsonThread();
   const order: string[] = [];
-  const large = Array.from({ length: 20 }, () => thread.translate(job(2_000_000)).then(() => order.push("large")));
-  const small = thread.translate(job(20_000)).then(() => order.push("small"));
+  const large = Array.from({ length: 20 }, () => thread.convert(job(2_000_000)).then(() => order.push("large")));
+  const small = thread.convert(job(20_000)).then(() => order.push("small"));
   await Promise.all([...large, small]);
   expect(order.indexOf("small")).toBeLessThan(5);
 });
@@ -20,7 +20,7 @@ test("who has little to translate does not wait for all who have much", async ()
 test("each is answered with its own", async () => {
   const thread = new JsonThread();
   const sizes = [30_000, 3, 300_000, 3000];
-  const answers = await Promise.all(sizes.map((bytes) => thread.translate(job(bytes))));
+  const answers = await Promise.all(sizes.map((bytes) => thread.convert(job(bytes))));
   const valueLength = (answer: (typeof answers)[number]): number =>
     "failure" in answer
       ? -1
@@ -30,7 +30,7 @@ test("each is answered with its own", async () => {
 
 test("the jobs of clients that have gone do not pile up", async () => {
   const thread = new JsonThread();
-  const jobs = Array.from({ length: 20 }, () => thread.translate(job(2_000_000), { isCancelled: true }));
+  const jobs = Array.from({ length: 20 }, () => thread.convert(job(2_000_000), { isCancelled: true }));
   const done = (await Promise.allSettled(jobs)).filter(({ status }) => status === "fulfilled");
   expect(done.length).toBeLessThan(10);
 });

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { JsonValues } from "../../../server/gateway/json-values.ts";
+import { JsonSplitter } from "../../../server/gateway/json-values.ts";
 
 function split(pieces: readonly string[], maxLength = 1000): string[] {
-  const values = new JsonValues(maxLength);
+  const values = new JsonSplitter(maxLength);
   const all = pieces.flatMap((piece) => [...values.push(piece)]);
   const rest = values.rest();
   return rest === "" ? all : [...all, rest];

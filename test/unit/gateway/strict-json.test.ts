@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { PutRequestSchema, TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { bytesOfJson } from "../../../server/gateway/json-messages.ts";
+import { jsonToProtobuf } from "../../../server/gateway/json-messages.ts";
 
 // What etcd 3.6 answers with 400, each tried there.
 test.each([
@@ -14,12 +14,12 @@ test.each([
   ['{"lease":"0b0"}', "invalid value for int64 field lease"],
   ['{"lease":" 0"}', "invalid value for int64 field lease"],
 ])("%s is refused", (text, message) => {
-  expect(() => bytesOfJson(PutRequestSchema, text)).toThrow(message);
+  expect(() => jsonToProtobuf(PutRequestSchema, text)).toThrow(message);
 });
 
 test("the same is refused within other messages", () => {
   const text = '{"success":[{"request_put":{"key":"ag=="}},{"request_put":{"key":"ag="}}]}';
-  expect(() => bytesOfJson(TxnRequestSchema, text)).toThrow("invalid value for bytes field key");
+  expect(() => jsonToProtobuf(TxnRequestSchema, text)).toThrow("invalid value for bytes field key");
 });
 
 test.each([
@@ -28,13 +28,13 @@ test.each([
   ['{"key":"_-8="}', "0a02ffef"],
   ['{"key":"YW\\nJj","unknown":{"a":1,"b":{"a":1}}}', "0a03616263"],
 ])("%s is taken", (text, hex) => {
-  expect(Buffer.from(bytesOfJson(PutRequestSchema, text)).toString("hex")).toMatch(hex.slice(0, 8));
+  expect(Buffer.from(jsonToProtobuf(PutRequestSchema, text)).toString("hex")).toMatch(hex.slice(0, 8));
 });
 
 test("txns may be nested as deep as etcd's limit of operations lets them", () => {
   let text = "{}";
   for (let i = 0; i < 126; i++) text = `{"success":[{"request_txn":${text}}]}`;
-  expect(bytesOfJson(TxnRequestSchema, text).length).toBeGreaterThan(126 * 4);
+  expect(jsonToProtobuf(TxnRequestSchema, text).length).toBeGreaterThan(126 * 4);
 });
 
 const LARGE = Buffer.alloc(10_000_000, 0xff);
@@ -44,18 +44,18 @@ test.each([
   ["URL-safe base64", LARGE.toString("base64url")],
   ["base64 with escaped slashes", LARGE.toString("base64").replaceAll("/", "\\/")],
 ])("a value of 10 MB in %s is decoded", (_, value) => {
-  const bytes = bytesOfJson(PutRequestSchema, `{"key":"ag==","value":"${value}"}`);
+  const bytes = jsonToProtobuf(PutRequestSchema, `{"key":"ag==","value":"${value}"}`);
   expect(LARGE.equals(bytes.subarray(-LARGE.length))).toBe(true);
 });
 
 test("quotes, brackets and colons in a string are not taken for structure", () => {
   const text = JSON.stringify({ a: '\\"key":{[\\', key: "ag==" });
-  expect(Buffer.from(bytesOfJson(PutRequestSchema, text)).toString("hex")).toBe("0a016a");
+  expect(Buffer.from(jsonToProtobuf(PutRequestSchema, text)).toString("hex")).toBe("0a016a");
 });
 
 test.each([
   ["transactions", `${'{"success":[{"request_txn":'.repeat(50_000)}{}${"}]}".repeat(50_000)}`],
   ["lists around a long integer", `{"a":${"[".repeat(50_000)}12345678901234567890${"]".repeat(50_000)}}`],
 ])("deeply nested %s are refused before they exhaust the stack", (_, text) => {
-  expect(() => bytesOfJson(TxnRequestSchema, text)).toThrow("exceeded max depth");
+  expect(() => jsonToProtobuf(TxnRequestSchema, text)).toThrow("exceeded max depth");
 });

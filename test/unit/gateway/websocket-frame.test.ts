@@ -2,14 +2,14 @@ import type { IncomingMessage } from "node:http";
 import { Duplex } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { FrameReader, frameOf, Opcode, type WebSocketMessage } from "../../../server/gateway/websocket-frame.ts";
+import { FrameReader, encodeFrame, Opcode, type WebSocketMessage } from "../../../server/gateway/websocket-frame.ts";
 import { acceptWebSocket } from "../../../server/gateway/websocket.ts";
 
 const MASK = Buffer.from([1, 2, 3, 4]);
 
 /** A frame as clients send them. */
 function masked(opcode: Opcode, payload: Buffer, isFinal = true): Buffer {
-  const frame = frameOf(opcode, payload);
+  const frame = encodeFrame(opcode, payload);
   const head = frame.subarray(0, frame.length - payload.length);
   head[1] = (head[1] ?? 0) | 0x80;
   if (!isFinal) head[0] = opcode;
@@ -50,7 +50,7 @@ describe("frames of a WebSocket", () => {
   });
 
   test.each<[string, Buffer]>([
-    ["without a mask", frameOf(Opcode.Text, Buffer.from("a"))],
+    ["without a mask", encodeFrame(Opcode.Text, Buffer.from("a"))],
     ["that goes on where nothing began", masked(Opcode.Continuation, Buffer.from("a"))],
     [
       "that begins within another",

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { expect, test } from "vitest";
-import { ConnectionShare } from "../../../server/grpc/connection-share.ts";
+import { ConnectionLimiter } from "../../../server/grpc/connection-share.ts";
 
 class FakeSocket extends EventEmitter {
   isOpen = true;
@@ -14,12 +14,12 @@ class FakeSocket extends EventEmitter {
 
 test("a full share makes room for who comes by closing strangers, the first of them first", () => {
   let warnings = 0;
-  const share = new ConnectionShare(4, () => warnings++, { prefersTrusted: true });
+  const share = new ConnectionLimiter(4, () => warnings++, { prefersTrusted: true });
   const sockets: FakeSocket[] = [];
   const come = (): boolean => {
     const socket = new FakeSocket();
     sockets.push(socket);
-    return share.take(socket as unknown as Socket);
+    return share.admit(socket as unknown as Socket);
   };
   const trust = (at: number): void => {
     share.trust(sockets[at] as unknown as Socket);

@@ -1,6 +1,6 @@
-import { prefixOf } from "../../../server/grpc/message-reader.ts";
+import { messagePrefix } from "../../../server/grpc/message-reader.ts";
 
 /** A message as it goes over the wire, uncompressed. */
 export function framed(message: Uint8Array): Uint8Array {
-  return Buffer.concat([prefixOf(message.length), message]);
+  return Buffer.concat([messagePrefix(message.length), message]);
 }

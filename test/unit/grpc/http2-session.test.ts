@@ -2,7 +2,7 @@ import { PassThrough } from "node:stream";
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
-import { Http2Session, PING_PATIENCE_MS, type SessionParts } from "../../../server/grpc/http2-session.ts";
+import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
 import { ALL_INPUT_MS, CONNECTION_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
@@ -29,7 +29,7 @@ function newSession() {
     limits: LIMITS,
     events,
     guarded: (task) => task(),
-    accounts: accounts as unknown as SessionParts<string>["accounts"],
+    accounts: accounts as unknown as Http2SessionOptions<string>["accounts"],
   });
   return { writes, socket, events, session };
 }
@@ -56,7 +56,7 @@ test("the answers to a ping and to a request leave in one write", () => {
   const { writes, receive, answer } = busySession();
   receive(PING);
   answer();
-  vi.advanceTimersByTime(2 * PING_PATIENCE_MS);
+  vi.advanceTimersByTime(2 * PING_ACK_DELAY_MS);
   expect(writes).toEqual([PING.length + ANSWER_BYTES]);
 });
 
@@ -64,7 +64,7 @@ test("a request that is not answered keeps no ping waiting for long", () => {
   const { writes, receive } = busySession();
   for (const count of [1, 2]) {
     receive(PING);
-    vi.advanceTimersByTime(PING_PATIENCE_MS + 1);
+    vi.advanceTimersByTime(PING_ACK_DELAY_MS + 1);
     expect(writes).toHaveLength(count);
   }
 });

@@ -3,13 +3,13 @@ import { connect, type AddressInfo } from "node:net";
 import { once } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { oneAtATime } from "../../../server/grpc/one-at-a-time.ts";
+import { serializeRequests } from "../../../server/grpc/one-at-a-time.ts";
 
 const REQUESTS = 20_000;
 
 test("requests that come without waiting are answered in their order, and read no faster than that", async () => {
   let [came, answered, waitingMax] = [0, 0, 0];
-  const handler = oneAtATime((request, response) => {
+  const handler = serializeRequests((request, response) => {
     expect(request.url).toBe(`/${String(answered++)}`);
     response.end("ok");
   });
@@ -40,7 +40,7 @@ async function answerBefore(waiting: number): Promise<ServerResponse> {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   const first = Promise.withResolvers<ServerResponse>();
-  const server = createServer(oneAtATime((_, response) => first.resolve(response)));
+  const server = createServer(serializeRequests((_, response) => first.resolve(response)));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const client = connect((server.address() as AddressInfo).port, "127.0.0.1").resume();
   onTestFinished(() => {

@@ -3,7 +3,7 @@ import { connect, Socket } from "node:net";
 import { text as textOf } from "node:stream/consumers";
 import { setImmediate as nextTurn, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { firstBytes } from "../../../server/grpc/first-bytes.ts";
+import { peekFirstBytes } from "../../../server/grpc/first-bytes.ts";
 import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
@@ -58,7 +58,7 @@ test("connections that speak at once are handed over in many turns", async () =>
 test("first bytes that have come in two chunks are both seen", async () => {
   const socket = new Socket();
   onTestFinished(() => void socket.destroy());
-  const first = firstBytes(socket, ({ length }) => length > 1);
+  const first = peekFirstBytes(socket, ({ length }) => length > 1);
   for (const chunk of ["P", "OST"]) socket.push(chunk);
   expect(String(await first)).toBe("POST");
 });

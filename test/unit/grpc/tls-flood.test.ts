@@ -29,7 +29,7 @@ test("handshakes that come together begin in turns of their own, and whoever lea
   const begun: number[] = [];
   const ignored = { guard: strictGuard, http1: () => undefined, http2: () => undefined, onRejected: () => undefined };
   const listener = new SharedListener(ignored, {
-    refusalOf: (socket) => tls.refusalOf(socket),
+    verifyPeer: (socket) => tls.verifyPeer(socket),
     accept: (plain, protocols, next) => {
       begun.push(turn);
       return tls.accept(plain, protocols, next);

@@ -25,7 +25,7 @@ test("a timer runs once, a period again and again until it is cancelled", async 
 test("the next turn comes after everything that is already promised", async () => {
   const order: string[] = [];
   const turn = new Promise<void>((resolve) =>
-    nodeClock.nextTurn(() => {
+    nodeClock.nextIteration(() => {
       order.push("next turn");
       resolve();
     }),

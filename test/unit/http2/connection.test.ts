@@ -138,7 +138,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
     const ends = client.sent().filter((line) => /^(GOAWAY|RST_STREAM)/.test(line));
     expect(ends).toHaveLength(1);
     expect(ends[0]).toContain(outcome);
-    expect(client.connection.isOver).toBe(!outcome.startsWith("RST_STREAM"));
+    expect(client.connection.isFinished).toBe(!outcome.startsWith("RST_STREAM"));
     // A stream's error is its own: the next request is served.
     if (outcome.startsWith("RST_STREAM")) expect(client.receive(whole(9)).events.at(-1)).toBe("request 9 /a end");
   });
@@ -170,7 +170,7 @@ test("what Go's servers take is taken: padding, priorities, unknown frames and s
     frame(FRAME.continuation, END_HEADERS, 3, NOTHING),
   );
   expect(client.events).toEqual(["request 1 /a", "data 1 abc", "data 1  end", "request 3 /a end"]);
-  expect(client.connection.isOver).toBe(false);
+  expect(client.connection.isFinished).toBe(false);
 });
 
 test("any cut of the input gives the same events and the same answers", () => {
@@ -255,7 +255,7 @@ test("a large answer leaves room for the pings and windows that it takes to read
       frame(FRAME.ping, 0, 0, new Uint8Array(8)),
     );
   }
-  expect(client.connection.isOver).toBe(false);
+  expect(client.connection.isFinished).toBe(false);
 });
 
 test("streams take turns, and no more is handed to the socket at a time than a small answer may wait behind", () => {
@@ -271,7 +271,7 @@ test("streams take turns, and no more is handed to the socket at a time than a s
     const stream = client.streams.get(id);
     if (stream) client.connection.streams.send(stream, new Uint8Array(2_000_000));
   }
-  const first = concatBytes(client.connection.take());
+  const first = concatBytes(client.connection.takeOutput());
   expect(first.length).toBeLessThan(160 * 1024);
   const small = client.streams.get(5);
   if (small) client.connection.streams.send(small, text("event"));
@@ -288,7 +288,7 @@ test("a client may send as much as has been dealt with, and not more", () => {
   client.receive(chunk, chunk, chunk);
   expect(client.sent()).toEqual([]);
   const stream = client.streams.get(1);
-  if (stream) client.connection.streams.consumed(stream, 48_000);
+  if (stream) client.connection.streams.markConsumed(stream, 48_000);
   expect(client.sent()).toEqual(["WINDOW_UPDATE 1 48000"]);
   client.receive(chunk, chunk, chunk, chunk);
   expect(client.sent()).toEqual([]);
@@ -303,13 +303,13 @@ test("an answer before the request's end tells the client that nobody listens, a
   expect(client.sent()).toEqual(["HEADERS 1 end", "RST_STREAM 1 NO_ERROR"]);
   client.receive(frame(FRAME.data, 0, 1, text("late")), frame(FRAME.headers, END_HEADERS | END_STREAM, 1, NOTHING));
   expect(client.sent()).toEqual([]);
-  expect(client.connection.isOver).toBe(false);
+  expect(client.connection.isFinished).toBe(false);
 });
 
 test("a client that cancels every call lives, however many there are; one that only makes work does not", () => {
   const busy = greeted();
   for (let id = 1; id < 100_000; id += 2) busy.receive(request(id), frame(FRAME.reset, 0, id, number(8)));
-  expect([busy.connection.isOver, busy.connection.streams.size]).toEqual([false, 0]);
+  expect([busy.connection.isFinished, busy.connection.streams.size]).toEqual([false, 0]);
   const idle = greeted();
   for (let i = 0; i < 11_000; i++) idle.receive(frame(FRAME.settings, ACK, 0, NOTHING));
   expect(idle.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM too many frames without a request"]);
@@ -328,7 +328,7 @@ test("who changes the windows of thousands of streams again and again is ended a
   const client = greeted({ maxConcurrentStreams: 10_000 });
   for (let id = 1; id < 20_000; id += 2) client.receive(request(id));
   for (let i = 0; i < 50; i++) client.receive(setting(4, 60_000 + i));
-  expect(client.connection.isOver).toBe(false);
+  expect(client.connection.isFinished).toBe(false);
   for (let i = 0; i < 500; i++) client.receive(setting(4, 60_000 + i));
   expect(client.sent().at(-1)).toMatch(/^GOAWAY .* ENHANCE_YOUR_CALM too many frames/);
 });
@@ -342,7 +342,7 @@ test("thousands of requests hear in portions that their connection is gone, and 
   const last = client.streams.get(1999);
   if (last) client.connection.streams.end(last, STATUS);
   expect(client.sent()).toEqual([]);
-  while (client.connection.tellMore());
+  while (client.connection.cancelNextBatch());
   expect(client.events).toEqual(Array.from({ length: 1000 }, (_, i) => `reset ${String(2 * i + 1)}`));
 });
 
@@ -353,9 +353,9 @@ test("nothing more is read from a client that does not read its answers", () => 
   const requests = (): readonly string[] => client.events.filter((line) => line.startsWith("request"));
   expect(client.connection.advance(0, Infinity)).toBe(true);
   expect(requests().length).toBeLessThan(3000);
-  client.connection.take();
+  client.connection.takeOutput();
   expect(client.connection.advance(0, Infinity)).toBe(true);
-  client.connection.take();
+  client.connection.takeOutput();
   expect(client.connection.advance(0, Infinity)).toBe(false);
   expect(requests()).toHaveLength(5000);
 });
@@ -408,9 +408,9 @@ test("a silent client is asked whether it is there, and ended if it is not", () 
   expect([tick(), tick(), tick()]).toEqual([[], [], ["PING 0"]]);
   client.receive(frame(FRAME.ping, ACK, 0, new Uint8Array(8)));
   expect([tick(), tick(), tick(), tick(), tick()]).toEqual([[], [], ["PING 0"], [], []]);
-  expect(client.connection.isOver).toBe(false);
+  expect(client.connection.isFinished).toBe(false);
   tick();
-  expect([client.connection.isOver, client.events.at(-1)]).toEqual([true, "reset 1"]);
+  expect([client.connection.isFinished, client.events.at(-1)]).toEqual([true, "reset 1"]);
 });
 
 test("a server that stops answers what has begun, also what was on its way, and refuses the rest", () => {
@@ -420,15 +420,15 @@ test("a server that stops answers what has begun, also what was on its way, and 
   client.receive(whole(3), frame(FRAME.ping, ACK, 0, text("draining")), whole(5));
   expect(client.sent()).toEqual(["GOAWAY 0 3 NO_ERROR", "RST_STREAM 5 REFUSED_STREAM"]);
   for (const id of [1, 3]) {
-    expect(client.connection.isOver).toBe(false);
+    expect(client.connection.isFinished).toBe(false);
     const stream = client.streams.get(id);
     if (stream) client.connection.streams.end(stream, STATUS);
   }
-  expect(client.connection.isOver).toBe(true);
+  expect(client.connection.isFinished).toBe(true);
   const silent = greeted();
   silent.connection.drain();
   for (let i = 0; i < 5; i++) silent.connection.tick();
-  expect(silent.connection.isOver).toBe(true);
+  expect(silent.connection.isFinished).toBe(true);
 });
 
 test("more requests at a time than allowed are refused", () => {

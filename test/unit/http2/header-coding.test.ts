@@ -4,7 +4,7 @@ import { byteString } from "../../../server/base/byte-string.ts";
 import { HeaderDecoder } from "../../../server/http2/header-decoder.ts";
 import { frequentField, frequentFields, HeaderEncoder } from "../../../server/http2/header-encoder.ts";
 import { headerField, type HeaderField } from "../../../server/http2/header-field.ts";
-import { decodedBytesMax, decodeHuffman } from "../../../server/http2/huffman.ts";
+import { maxDecodedBytes, decodeHuffman } from "../../../server/http2/huffman.ts";
 
 const LIST_BYTES = 64 * 1024;
 
@@ -52,7 +52,7 @@ const ALL_BYTES =
 
 test("Huffman's code gives back every byte; a wrong end, and the end mark, are refused", () => {
   const all = Buffer.from(ALL_BYTES, "hex");
-  const target = new Uint8Array(decodedBytesMax(all.length));
+  const target = new Uint8Array(maxDecodedBytes(all.length));
   expect(decodeHuffman(all, 0, all.length, target)).toBe(256);
   expect(Array.from(target.subarray(0, 256))).toEqual(Array.from({ length: 256 }, (_, i) => i));
   const refused = ["ffffffff", "fffffffc", "1f00", "ff", "18", "1fff"];
@@ -82,7 +82,7 @@ test("what Go's client sends is read, with a deadline that differs from call to 
   ]);
   const bytes = Buffer.from("8386c6c5c4c3c2c1c0bf", "hex");
   expect(decoder.decode(bytes, 0, bytes.length)).toBe(decoder.decode(bytes, 0, bytes.length));
-  expect(decoder.decode(bytes, 0, bytes.length).flaw).toBeUndefined();
+  expect(decoder.decode(bytes, 0, bytes.length).validationError).toBeUndefined();
 });
 
 test("a remembered block means something else once the table has changed", () => {
@@ -128,7 +128,7 @@ test.each([
   ["a pseudo header of answers", [[":status", "200"]], "invalid pseudo header"],
 ])("%s is a flaw of the request", (_what, fields, flaw) => {
   const block = new HeaderEncoder().encode(fields.map(([name = "", value = ""]) => headerField(name, value)));
-  expect(new HeaderDecoder(LIST_BYTES).decode(block, 0, block.length).flaw).toContain(flaw);
+  expect(new HeaderDecoder(LIST_BYTES).decode(block, 0, block.length).validationError).toContain(flaw);
 });
 
 test("what is encoded is decoded again, whatever the other side allows for its table in between", () => {

@@ -60,7 +60,7 @@ test("whatever is written in which order and taken when: each stream's bytes com
       for (const [at, next] of steps.entries()) {
         if (next === "take") take();
         else if (next === "window") {
-          output.number(FrameType.WINDOW_UPDATE, 1, 7);
+          output.uint32Frame(FrameType.WINDOW_UPDATE, 1, 7);
           windows++;
         } else {
           const bytes = new Uint8Array(next.size).fill(at);

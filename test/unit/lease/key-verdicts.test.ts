@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { KeyVerdicts } from "../../../server/lease/key-verdicts.ts";
+import { LeasePermissionCache } from "../../../server/lease/key-verdicts.ts";
 
 /** Looks at keys, refuses those that begin with `x`, and counts. */
 function judge() {
@@ -15,7 +15,7 @@ function judge() {
 describe("who writes to a lease must be allowed to write all of its keys", () => {
   test("n puts look at n keys and not at n²", () => {
     const keys = new Set<string>();
-    const verdicts = new KeyVerdicts();
+    const verdicts = new LeasePermissionCache();
     const { seen, check } = judge();
     for (let i = 0; i < 1000; i++) {
       verdicts.check(keys, "alice", check);
@@ -27,7 +27,7 @@ describe("who writes to a lease must be allowed to write all of its keys", () =>
 
   test("who is refused is refused again by the same key, without a look at the others", () => {
     const keys = new Set([...Array.from({ length: 1000 }, (_, i) => `a${String(i)}`), "x"]);
-    const verdicts = new KeyVerdicts();
+    const verdicts = new LeasePermissionCache();
     const { seen, check } = judge();
     expect(() => verdicts.check(keys, "alice", check)).toThrow("refused");
     seen.length = 0;
@@ -44,7 +44,7 @@ describe("who writes to a lease must be allowed to write all of its keys", () =>
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const keys = new Set<string>();
-        const verdicts = new KeyVerdicts();
+        const verdicts = new LeasePermissionCache();
         const { check } = judge();
         for (const { what, key, user } of steps) {
           if (what === "detach") keys.delete(key);

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import { SizeAccounting } from "../../../server/backend/size-accounting.ts";
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { Lessor } from "../../../server/lease/lessor.ts";
 import { decodeLease, encodeLease, leaseKey } from "../../../server/lease/lease-record.ts";
 
@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 function names(id: bigint): string[] {
-  return atOnce(lessor.keysOf(id)).map((key) => Buffer.from(key).toString("latin1"));
+  return runToCompletion(lessor.keysOf(id)).map((key) => Buffer.from(key).toString("latin1"));
 }
 
 describe("granting", () => {
@@ -57,7 +57,7 @@ test("what cannot be written changes nothing", () => {
   lessor.grant(1n, 10, 0);
   lessor.grant(2n, 10, 0);
   const checkpoints = [5, 2 ** 63].map((remainingTtlSeconds, at) => ({ id: BigInt(at + 1), remainingTtlSeconds }));
-  expect(() => lessor.noteCheckpoints(checkpoints, 0)).toThrow();
+  expect(() => lessor.applyCheckpoints(checkpoints, 0)).toThrow();
   expect([1n, 2n].map((id) => lessor.lookup(id)?.remainingTtlSeconds)).toEqual([0, 0]);
 });
 
@@ -93,7 +93,7 @@ describe("expiry", () => {
     lessor.grant(1n, 20, 0);
     lessor.grant(2n, 10, 0);
     lessor.grant(3n, 15, 0);
-    expect(atOnce(lessor.list()).map(({ id }) => id)).toEqual([2n, 3n, 1n]);
+    expect(runToCompletion(lessor.list()).map(({ id }) => id)).toEqual([2n, 3n, 1n]);
     expect(lessor.expired(9999, 10)).toEqual([]);
     expect(lessor.expired(15_000, 1)).toEqual([2n]);
     expect(lessor.expired(15_000, 10)).toEqual([3n]);
@@ -154,7 +154,7 @@ describe("expiry", () => {
     for (const id of [1n, 2999n]) lessor.revoke(id);
     lessor.grant(5000n, 2, 0);
     expect(lessor.hasUnscheduled).toBe(true);
-    const listed = atOnce(lessor.list()).map(({ id }) => id);
+    const listed = runToCompletion(lessor.list()).map(({ id }) => id);
     expect([listed.length, listed[0], listed[1]]).toEqual([2999, 5000n, 2n]);
     expect(lessor.expired(1e9, 5000)).toEqual(listed);
   });
@@ -212,7 +212,7 @@ describe("checkpoints", () => {
   test("a new primary goes on from the checkpoint", () => {
     lessor = newLessor(true);
     lessor.grant(1n, 3600, 0);
-    lessor.noteCheckpoints([{ id: 1n, remainingTtlSeconds: 100 }], 0);
+    lessor.applyCheckpoints([{ id: 1n, remainingTtlSeconds: 100 }], 0);
     expect(decodeLease(buffer.get("lease", leaseKey(1n)) as Uint8Array).remainingTtlSeconds).toBe(100);
     lessor.promote(0, 0);
     expect(lessor.remainingMs(1n, 0)).toBe(100_000);

@@ -36,8 +36,8 @@ const FAILURES: Readonly<Record<string, (request: IncomingMessage, response: Ser
     "/rejected": async () => fail(),
     "/timer": () => void nodeClock.after(1, fail),
     "/period": () => void nodeClock.every(1, fail),
-    "/next-turn": () => nodeClock.nextTurn(fail),
-    "/nobody-awaits": () => nodeClock.nextTurn(() => void rejected()),
+    "/next-turn": () => nodeClock.nextIteration(fail),
+    "/nobody-awaits": () => nodeClock.nextIteration(() => void rejected()),
     "/body": (request) => void request.on("data", fail),
     "/microtask": () => queueMicrotask(fail),
     "/after-the-head": (_request, response) => {
@@ -47,7 +47,7 @@ const FAILURES: Readonly<Record<string, (request: IncomingMessage, response: Ser
     "/socket": ({ socket }) => void socket.on("planted", fail).emit("planted"),
     "/bugs": (_request, response) => void response.end(String(guard.bugs)),
     // What a member does for everybody.
-    "/member": () => memberClock.nextTurn(fail),
+    "/member": () => memberClock.nextIteration(fail),
   };
 
 const http = createServer(
@@ -58,7 +58,7 @@ const grpc = new GrpcServer(
   bindService(Health, {
     check: () =>
       new Promise(() => {
-        nodeClock.nextTurn(fail);
+        nodeClock.nextIteration(fail);
       }),
     watch: async (call) => {
       call.send(create(HealthCheckResponseSchema));

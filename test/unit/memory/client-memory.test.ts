@@ -31,15 +31,15 @@ function pass(seconds: number): void {
 
 test("a connection that fills the budget waits, and other hosts and connections keep their shares", () => {
   const [greedy, neighbor, stranger] = [connect("a", 100 * MB), connect("a"), connect("b")];
-  expect([greedy, neighbor, stranger].map(({ call }) => call().hasRoom(MB))).toEqual([false, true, true]);
-  expect(stranger.call().hasRoom(51 * MB)).toBe(false);
+  expect([greedy, neighbor, stranger].map(({ call }) => call().hasBudget(MB))).toEqual([false, true, true]);
+  expect(stranger.call().hasBudget(51 * MB)).toBe(false);
 });
 
 test("as many calls resume as fit in the budget, and a finished call reserves nothing", async () => {
   const { account, call } = connect("a", 100 * MB);
   const calls = [call(), call(), call(), call()];
   const resumed: number[] = [];
-  for (const [at, one] of calls.entries()) void one.waitForRoom(MB).then(() => resumed.push(at));
+  for (const [at, one] of calls.entries()) void one.waitForBudget(MB).then(() => resumed.push(at));
   calls[1]?.close();
   account.setBuffered(98 * MB, 0);
   await nextTurn();
@@ -59,7 +59,7 @@ test.each([
   "with a full budget, a stalled client is evicted after %i s, but a slow or small one is not",
   (patience, isAwaited) => {
     const [stalled, slow, modest] = [connect("a", 60 * MB), connect("a", 60 * MB, 2000), connect("a", MB)];
-    if (isAwaited) void slow.call().waitForRoom(MB);
+    if (isAwaited) void slow.call().waitForBudget(MB);
     pass(patience - 1);
     expect(stalled.isEvicted).toBe(false);
     pass(1);
@@ -69,7 +69,7 @@ test.each([
 
 test("slow readers do not starve a response that is larger than a share", () => {
   for (let i = 0; i < 1000; i++) connect("a", MB / 10, 2000);
-  void connect("a").call().waitForRoom(MB);
+  void connect("a").call().waitForBudget(MB);
   pass(1);
   expect(memory.waiting.isEmpty).toBe(true);
 });
@@ -93,7 +93,7 @@ test("one huge response neither blocks nor closes its connection", () => {
   const huge = client.call();
   huge.keepUntilEncoded(1000 * MB);
   huge.reserve(1000 * MB);
-  expect([client.isEvicted, client.call().hasRoom(MB)]).toEqual([false, true]);
+  expect([client.isEvicted, client.call().hasBudget(MB)]).toEqual([false, true]);
 });
 
 test.each([
@@ -106,7 +106,7 @@ test.each([
   const method = { service, name } as BoundMethod;
   const call = connect("a", 100 * MB).call();
   call.onEncoded(method, bytes);
-  expect((call.roomToHandle(method) ?? call.roomToEncode(method)) !== undefined).toBe(waits);
+  expect((call.reserveForHandler(method) ?? call.reserveForEncoding(method)) !== undefined).toBe(waits);
 });
 
 test("a host with too many abandoned requests is refused on every connection until they finish", () => {

@@ -2,7 +2,7 @@ import { create, fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import type { RevisionKey } from "../../../server/backend/revision.ts";
 import { Doorkeeper } from "../../../server/mvcc/doorkeeper.ts";
-import { recordsOf, type Fetching } from "../../../server/mvcc/fetching.ts";
+import { fetchRecords, type Fetching } from "../../../server/mvcc/fetching.ts";
 import { readRange } from "../../../server/mvcc/range-answer.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
@@ -11,9 +11,9 @@ import { TestMachine } from "../../support/test-machine.ts";
 const NO_CACHE = {
   record: () => undefined,
   peek: () => undefined,
-  noteLookups: () => undefined,
+  countLookups: () => undefined,
   admits: () => false,
-  remember: () => undefined,
+  cacheFetched: () => undefined,
 };
 
 function revisions(from: number, count: number): RevisionKey[] {
@@ -30,7 +30,7 @@ test("a record that is remembered does not keep what was fetched with it", () =>
   const { mvcc } = new TestMachine().machine;
   const together = Uint8Array.of(1, 2, 3);
   const parts = [together.subarray(0, 1), together.subarray(1)];
-  fetched(recordsOf(mvcc, revisions(1, 2)), ({ main }) => parts[main - 1]!);
+  fetched(fetchRecords(mvcc, revisions(1, 2)), ({ main }) => parts[main - 1]!);
   const remembered = revisions(1, 2).map((revision) => mvcc.record(revision)!);
   expect(remembered.map((record) => [...record])).toEqual([[1], [2, 3]]);
   expect(remembered.some(({ buffer }) => buffer === together.buffer)).toBe(false);
@@ -40,8 +40,8 @@ test("few records are remembered at once, many only when they are read again soo
   const doorkeeper = new Doorkeeper();
   const remembered = (from: number, count: number): number => {
     let kept = 0;
-    const cache = { ...NO_CACHE, admits: (first: RevisionKey) => doorkeeper.admits(first), remember: () => kept++ };
-    fetched(recordsOf(cache, revisions(from, count)), () => new Uint8Array(10));
+    const cache = { ...NO_CACHE, admits: (first: RevisionKey) => doorkeeper.admits(first), cacheFetched: () => kept++ };
+    fetched(fetchRecords(cache, revisions(from, count)), () => new Uint8Array(10));
     return kept;
   };
   expect([remembered(1, 31), remembered(1, 2000), remembered(2, 2000), remembered(1, 2000)]).toEqual([31, 0, 0, 2000]);
@@ -53,7 +53,7 @@ test("a few large values make a large read, too, but one alone does not", () => 
   const remembered = [1, 2].map((count) => {
     let kept = 0;
     const versions = revisions(1, count).map((revision) => Object.assign(revision, { rowBytes: 300_000 }));
-    fetched(recordsOf({ ...NO_CACHE, remember: () => kept++ }, versions), () => new Uint8Array(300_000));
+    fetched(fetchRecords({ ...NO_CACHE, cacheFetched: () => kept++ }, versions), () => new Uint8Array(300_000));
     return kept;
   });
   expect(remembered).toEqual([1, 0]);
@@ -70,12 +70,12 @@ test("a large read of what is in memory pushes nothing out", () => {
     peek: ({ main }: RevisionKey) => values.peek(main, 0),
   };
   const { bytes } = values;
-  expect(recordsOf(cache, all).next().done).toBe(true);
+  expect(fetchRecords(cache, all).next().done).toBe(true);
   expect(values.bytes).toBe(bytes);
 });
 
 test("many small records that a reader keeps share few buffers", () => {
-  const records = fetched(recordsOf(NO_CACHE, revisions(1, 2000)), ({ main }) => new Uint8Array(100).fill(main));
+  const records = fetched(fetchRecords(NO_CACHE, revisions(1, 2000)), ({ main }) => new Uint8Array(100).fill(main));
   expect(records.every((record, at) => record.length === 100 && record[99] === ((at + 1) & 0xff))).toBe(true);
   expect(new Set(records.map(({ buffer }) => buffer)).size).toBeLessThan(10);
 });
@@ -95,8 +95,8 @@ test("a list from the store keeps its keys when its buffer has gone to the next 
   const list = storeOfLists();
   const first = list("a");
   const { kvs } = first;
-  const wire = first.takeWire();
-  const second = fromBinary(RangeResponseSchema, list("b").takeWire());
+  const wire = first.takeEncoded();
+  const second = fromBinary(RangeResponseSchema, list("b").takeEncoded());
   for (const [prefix, found] of [
     ["a", kvs],
     ["a", fromBinary(RangeResponseSchema, wire).kvs],
@@ -105,9 +105,9 @@ test("a list from the store keeps its keys when its buffer has gone to the next 
     const texts = found.map(({ key, value }) => Buffer.concat([key, value]).toString());
     expect(texts).toEqual(Array.from({ length: 1200 }, (_, at) => `${prefix}${at + 1000}${prefix.repeat(at + 1000)}`));
   }
-  expect(() => first.takeWire()).toThrow("a response is not read after it was sent");
+  expect(() => first.takeEncoded()).toThrow("a response is not read after it was sent");
 });
 
 test("records that are shorter than the index says do not let out what the buffer held before", () => {
-  expect(() => storeOfLists(1)("a").takeWire()).toThrow("records are as long as the index says");
+  expect(() => storeOfLists(1)("a").takeEncoded()).toThrow("records are as long as the index says");
 });

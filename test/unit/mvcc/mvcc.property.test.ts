@@ -5,7 +5,7 @@ import type { RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { Event_EventType } from "../../../server/proto/gen/kv_pb.js";
 import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import { bucketRange } from "../../../server/backend/buckets.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { HistoryEvents } from "../../../server/mvcc/history-events.ts";
 import { KeyValueModel } from "../../support/key-value-model.ts";
 import type { ModelKey } from "../../support/key-value-model.ts";
@@ -201,7 +201,7 @@ test("history read from rows and events as they happen tell the same story", () 
       );
       const { from: first, to } = bucketRange("key");
       const keyRows = machine.rows().filter(([storeKey]) => storeKey[0] === first[0] && storeKey[0]! < to![0]!);
-      atOnce(history.take(keyRows));
+      runToCompletion(history.addRows(keyRows));
       history.finish();
       expect(read).toEqual(model.events(from));
     }),

@@ -37,7 +37,7 @@ test("a read that takes the short way has the bytes that the long way gives", ()
       if (!short) return;
       const long = m.run(readRange(mvcc, mvcc, asked));
       m.run(long.encode());
-      expect(short.takeWire()).toEqual(long.takeWire());
+      expect(short.takeEncoded()).toEqual(long.takeEncoded());
     }),
     { numRuns: 1000 },
   );

@@ -1,13 +1,13 @@
 import { toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { RangeAnswer } from "../../../server/mvcc/range-answer.ts";
+import { RangeWireResponse } from "../../../server/mvcc/range-answer.ts";
 import { decodeRecord, encodeRecord, withoutValue } from "../../../server/mvcc/record-codec.ts";
-import { answerEncoder } from "../../../server/mvcc/wire-answer.ts";
+import { wireResponseEncoder } from "../../../server/mvcc/wire-answer.ts";
 import type { RangeFrame } from "../../../server/mvcc/range-plan.ts";
 import { RangeResponseSchema, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
 
-const encode = answerEncoder(RangeResponseSchema);
+const encode = wireResponseEncoder(RangeResponseSchema);
 const counter = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 40 }));
 const record = fc
   .record({
@@ -53,7 +53,7 @@ describe("the answer to a range", () => {
           more: about.more,
           count: BigInt(about.count),
         };
-        const answer = new RangeAnswer(about, records);
+        const answer = new RangeWireResponse(about, records);
         expect(Buffer.from(encode(answer)).equals(toBinary(RangeResponseSchema, message))).toBe(true);
         expect(answer.kvs).toEqual(kvs);
       }),
@@ -71,12 +71,12 @@ describe("the answer to a range", () => {
     );
     const header = fc.sample(frame, 1)[0]?.header;
     if (!header) throw new Error("a sample has a header");
-    const answer = new RangeAnswer(
+    const answer = new RangeWireResponse(
       { header, count: records.length, more: false, strip: undefined, arrange: undefined },
       records,
     );
-    expect([...answer.encode()]).toEqual([answer.takeWire().length, undefined, undefined, undefined, undefined]);
-    expect(answer.takeWire().length).toBeGreaterThan(9000 * 20);
+    expect([...answer.encode()]).toEqual([answer.takeEncoded().length, undefined, undefined, undefined, undefined]);
+    expect(answer.takeEncoded().length).toBeGreaterThan(9000 * 20);
   });
 
   test("a message that was made otherwise is encoded, too", () => {

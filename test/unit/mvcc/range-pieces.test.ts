@@ -1,7 +1,7 @@
 import { create, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { RangePieces } from "../../../server/mvcc/range-pieces.ts";
+import { RangeChunks } from "../../../server/mvcc/range-pieces.ts";
 import { StreamedRange } from "../../../server/mvcc/streamed-range.ts";
 import {
   RangeRequest_SortTarget as SortTarget,
@@ -21,9 +21,9 @@ function piecesOf(
   before: (at: number) => void = () => undefined,
 ): readonly RangeResponse[] {
   const { mvcc } = m.machine;
-  const pieces = new RangePieces(mvcc, mvcc, create(RangeRequestSchema, init));
+  const pieces = new RangeChunks(mvcc, mvcc, create(RangeRequestSchema, init));
   const all: RangeResponse[] = [];
-  while (!pieces.isOver) {
+  while (!pieces.isDone) {
     before(all.length);
     all.push(m.run(m.run(pieces.next()).read));
   }
@@ -125,7 +125,7 @@ test("a message is what the generated codec makes of it", () => {
   expect(pieces).toHaveLength(2);
   for (const piece of pieces) {
     const message = new StreamedRange(piece as never);
-    expect(Buffer.from(toBinary(RangeStreamResponseSchema, message)).equals(message.takeWire())).toBe(true);
+    expect(Buffer.from(toBinary(RangeStreamResponseSchema, message)).equals(message.takeEncoded())).toBe(true);
   }
 });
 
@@ -135,14 +135,14 @@ test("all pieces together leave no more in the cache than one read does", () => 
   const cache = {
     record: () => undefined,
     peek: () => undefined,
-    noteLookups: () => undefined,
+    countLookups: () => undefined,
     admits: () => true,
-    remember: vi.fn(),
+    cacheFetched: vi.fn(),
   };
-  const pieces = new RangePieces(m.machine.mvcc, cache, create(RangeRequestSchema, ALL));
-  while (!pieces.isOver) {
+  const pieces = new RangeChunks(m.machine.mvcc, cache, create(RangeRequestSchema, ALL));
+  while (!pieces.isDone) {
     const { read } = m.run(pieces.next());
     for (let step = read.next(); !step.done;) step = read.next([new Uint8Array(1_000_000)]);
   }
-  expect(cache.remember).toHaveBeenCalledTimes(5);
+  expect(cache.cacheFetched).toHaveBeenCalledTimes(5);
 });

@@ -26,9 +26,9 @@ test("a sorted range with a limit is the beginning of the same range without one
     fc.property(request, fc.constantFrom(1, 3, 100, 2499, 4000, KEYS), (init, limit) => {
       const plan = (most: number) =>
         m.run(planRange(m.machine.mvcc, create(RangeRequestSchema, { ...ALL, ...init, limit: BigInt(most) })));
-      const [all, { needs, frame }] = [plan(0).needs, plan(limit)];
+      const [all, { neededVersions, frame }] = [plan(0).neededVersions, plan(limit)];
       expect(all.every(({ main }) => main >= init.minModRevision)).toBe(true);
-      expect(needs.map(({ main }) => main).join()).toBe(
+      expect(neededVersions.map(({ main }) => main).join()).toBe(
         all
           .slice(0, limit)
           .map(({ main }) => main)

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { keyUnits } from "../../../server/base/pace.ts";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import type { KeyIndex } from "../../../server/mvcc/key-index.ts";
 import type { KeyRange } from "../../../server/mvcc/key-range.ts";
 import type { KeyVersion } from "../../../server/mvcc/key-version.ts";
@@ -184,7 +184,7 @@ function take(pair: Pair, one: Step): void {
     }
     case "pack": {
       const before = pair.index.bytes;
-      atOnce(pair.index.pack());
+      runToCompletion(pair.index.pack());
       return expect(pair.index.bytes).toBeLessThanOrEqual(before);
     }
     case "compact":
@@ -241,7 +241,7 @@ test("thousands of keys come, are deleted and go, and the index can be filled ag
   const names = Array.from({ length: 10_000 }, (_, i) => `/registry/${String((i * 7919) % 10_000).padStart(6, "0")}`);
   for (const round of [1, 2]) {
     for (const name of names) pair.write(name, false);
-    if (round === 2) atOnce(pair.index.pack());
+    if (round === 2) runToCompletion(pair.index.pack());
     pair.check(ALL, 1000);
     for (const name of names.slice(0, 9000)) pair.write(name, true);
     pair.compact(pair.revision + 1, 333);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { Event_EventType } from "../../../server/proto/gen/kv_pb.js";
 import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import type { KeyChange } from "../../../server/mvcc/events.ts";
@@ -147,8 +147,8 @@ test("events that concern many watchers are handed over with pauses, and added u
   const filters = [{}, { noPut: true }, { noDelete: true }];
   for (let i = 0; i < 9000; i++) hub.add(watcher("k", "l", { ...filters[i % 3], deliver }));
   const changes = Array.from({ length: 100 }, (_, i) => deletion(`k${String(i)}`));
-  expect(hub.isMuch(changes)).toBe(true);
-  expect(hub.isMuch(changes.slice(0, 1))).toBe(false);
+  expect(hub.needsSlices(changes)).toBe(true);
+  expect(hub.needsSlices(changes.slice(0, 1))).toBe(false);
   let most = 0;
   let before = 0;
   const total = (): number => [...given.values()].reduce((sum, count) => sum + count, 0);
@@ -170,7 +170,7 @@ test("finding out that a revision is much work is little work", () => {
       return "key";
     },
   }));
-  expect(hub.isMuch(changes)).toBe(true);
+  expect(hub.needsSlices(changes)).toBe(true);
   expect(looked.size).toBe(2);
 });
 
@@ -178,7 +178,7 @@ test("a few long keys and a few watchers are much work, in many slices", () => {
   const hub = new WatchHub();
   for (let at = 0; at < 20; at++) hub.add(watcher(`a${String(at)}`, "z"));
   const changes = Array.from({ length: 20 }, (_, at) => deletion(String(at).padStart(100_000, "k")));
-  expect(hub.isMuch(changes)).toBe(true);
+  expect(hub.needsSlices(changes)).toBe(true);
   expect([...hub.notifyInSlices(changes, 3)].length).toBeGreaterThanOrEqual(changes.length);
 });
 
@@ -187,7 +187,7 @@ test("thousands of ranges over the same keys are not given a list each", () => {
   const watchers = Array.from({ length: 2000 }, (_, at) => watcher(`a${String(at)}`, "z"));
   const late = watcher("k999", "");
   for (const each of [...watchers, late]) hub.add(each);
-  atOnce(
+  runToCompletion(
     hub.notifyInSlices(
       Array.from({ length: 1000 }, (_, at) => deletion(`k${String(at)}`)),
       3,

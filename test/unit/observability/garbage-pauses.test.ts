@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { GarbagePauses } from "../../../server/observability/garbage-pauses.ts";
+import { GcPauses } from "../../../server/observability/garbage-pauses.ts";
 
 const MINUTE_MS = 60_000;
 
-function values(pauses: GarbagePauses, nowMs: number): Record<string, number> {
+function values(pauses: GcPauses, nowMs: number): Record<string, number> {
   return Object.fromEntries(
     pauses.samples(nowMs).map(({ labels, value, metricName }) => [metricName ?? String(labels["quantile"]), value]),
   );
@@ -12,11 +12,11 @@ function values(pauses: GarbagePauses, nowMs: number): Record<string, number> {
 describe("pauses of the garbage collector", () => {
   it("are all nothing before the first", () => {
     const expected = { "0": 0, "0.25": 0, "0.5": 0, "0.75": 0, "1": 0 };
-    expect(values(new GarbagePauses(0), 0)).toMatchObject(expected);
+    expect(values(new GcPauses(0), 0)).toMatchObject(expected);
   });
 
   it("are told by quantile, with their sum and count", () => {
-    const pauses = new GarbagePauses(0);
+    const pauses = new GcPauses(0);
     for (let duration = 1; duration <= 100; duration++) pauses.add(duration, duration);
     const told = values(pauses, 1000);
     expect(told["0"]).toBeCloseTo(0.001, 4);
@@ -27,7 +27,7 @@ describe("pauses of the garbage collector", () => {
   });
 
   it("leave the quantiles after five to ten minutes, but not the count", () => {
-    const pauses = new GarbagePauses(0);
+    const pauses = new GcPauses(0);
     pauses.add(80, 4 * MINUTE_MS);
     pauses.add(2, 6 * MINUTE_MS);
     expect(values(pauses, 9 * MINUTE_MS)["1"]).toBeCloseTo(0.08, 3);

@@ -6,8 +6,8 @@ const linesOf = async (metrics: ReturnType<typeof prometheusMetrics>) => (await 
 test("what is read at a scrape is what is so then, labels escaped", async () => {
   const metrics = prometheusMetrics();
   let value = 1;
-  metrics.counterOf("c_total", "A counter.", () => value);
-  metrics.gaugeOf("g", "A gauge.", () => [{ labels: { name: 'a"b\\c\nd' }, value }]);
+  metrics.counterFunc("c_total", "A counter.", () => value);
+  metrics.gaugeFunc("g", "A gauge.", () => [{ labels: { name: 'a"b\\c\nd' }, value }]);
   expect(await linesOf(metrics)).toContain("c_total 1");
   value = 2;
   const lines = await linesOf(metrics);
@@ -26,8 +26,8 @@ test("scrapes are counted, the one that runs as in flight", async () => {
 
 test("a name is given once", () => {
   const metrics = prometheusMetrics();
-  metrics.gaugeOf("g", "A gauge.", () => 1);
-  expect(() => metrics.counterOf("g", "Another.", () => 1)).toThrow("already been registered");
+  metrics.gaugeFunc("g", "A gauge.", () => 1);
+  expect(() => metrics.counterFunc("g", "Another.", () => 1)).toThrow("already been registered");
 });
 
 test("what asks for Go's names finds them", async () => {

@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { atOnce } from "../../../server/base/slices.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import {
   PutRequestSchema,
@@ -14,10 +14,10 @@ import {
 } from "../../../server/proto/gen/rpc_pb.js";
 import { decodeRequest } from "../../../server/proto/decode-request.ts";
 import { encodeHeader } from "../../../server/proto/header-codec.ts";
-import { decodeHotEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
+import { tryFastDecodeEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
 import { decodeTxn, decodeTxnInSlices } from "../../../server/proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
-import { encodeEvents, encodeSharingEvents, encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
+import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
 import { decodeRange } from "../../../server/proto/range-codec.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -55,7 +55,7 @@ test("hot messages are written and read as by the generated codecs, byte for byt
       );
       const isPlain = by.username !== STRANGE_NAME;
       expect(encodePutEntry(message, { id, ...by })).toEqual(isPlain ? entry : undefined);
-      expect(decodeHotEntry(entry)).toEqual(isPlain ? fromBinary(InternalRaftRequestSchema, entry) : undefined);
+      expect(tryFastDecodeEntry(entry)).toEqual(isPlain ? fromBinary(InternalRaftRequestSchema, entry) : undefined);
       const answer = create(PutResponseSchema, { header: headerInit });
       expect(encodePutResponse(answer)).toEqual(toBinary(PutResponseSchema, answer));
       expect(encodeHeader(create(ResponseHeaderSchema, headerInit))).toEqual(
@@ -148,12 +148,12 @@ test("transactions are written and read as by the generated codecs, byte for byt
       const by = { username: "root", authRevision: 3n };
       const message = create(TxnRequestSchema, within(init, around));
       expect(decodeTxn(toBinary(TxnRequestSchema, message))).toEqual(message);
-      expect(atOnce(decodeTxnInSlices(toBinary(TxnRequestSchema, message)))).toEqual(message);
+      expect(runToCompletion(decodeTxnInSlices(toBinary(TxnRequestSchema, message)))).toEqual(message);
       const request = create(InternalRaftRequestSchema, { txn: message, header: { ID: id, ...by } });
       const entry = toBinary(InternalRaftRequestSchema, request);
       const written = encodeTxnEntry(message, { id, ...by });
       if (written) expect(written).toEqual(entry);
-      const read = decodeHotEntry(entry);
+      const read = tryFastDecodeEntry(entry);
       if (read) expect(read).toEqual(fromBinary(InternalRaftRequestSchema, entry));
       const levels = levelsOf(message);
       expect(written === undefined).toBe(levels > LEVELS_BY_HAND);
@@ -180,11 +180,11 @@ test("a large transaction goes into its entry as it came, and is not read again 
   const entry = encodeTxnEntry(txn, { id: 7n, username: "", authRevision: 0n }) ?? new Uint8Array();
   const request = create(InternalRaftRequestSchema, { txn: fromBinary(TxnRequestSchema, wire), header: { ID: 7n } });
   expect(entry).toEqual(toBinary(InternalRaftRequestSchema, request));
-  const known = decodeHotEntry(entry);
+  const known = tryFastDecodeEntry(entry);
   expect(known?.txn).toBe(txn);
   expect(known).toEqual(request);
   // Once applied, the log holds the bytes alone; so do other members.
-  const read = decodeHotEntry(entry);
+  const read = tryFastDecodeEntry(entry);
   expect(read?.txn).not.toBe(txn);
   expect(read).toEqual(request);
 });
@@ -217,7 +217,7 @@ test("answers of a watch are written as by the generated codec, also a second ti
       expect(encodeWatchResponse(answer)).toEqual(expected);
       expect(encodeWatchResponse(answer)).toEqual(expected);
       for (const watchId of [answer.watchId, 7n]) {
-        const form = encodeSharingEvents({ ...answer, watchId });
+        const form = encodeWithSharedEvents({ ...answer, watchId });
         expect(form !== undefined).toBe(
           answer.events.length > 1 &&
             answer.events.every(({ prevKv }) => !prevKv) &&
@@ -265,7 +265,7 @@ test("any bytes are read or refused as by the common decoder: also what nobody k
       expect(outcome(() => decodePut(input))).toEqual(outcome(() => decodeRequest(PutRequestSchema, input)));
       expect(outcome(() => decodeRange(input))).toEqual(outcome(() => decodeRequest(RangeRequestSchema, input)));
       const entry = Uint8Array.from([0x22, input.length, ...input, 0xa2, 0x06, 2, 8, 5]);
-      const read = decodeHotEntry(entry);
+      const read = tryFastDecodeEntry(entry);
       if (read) expect(read).toEqual(fromBinary(InternalRaftRequestSchema, entry));
     }),
     { numRuns: 2000 },
@@ -277,7 +277,7 @@ test("a damaged transaction is read or refused in slices as in one piece", () =>
     fc.property(txnOf(3), fc.nat(3), fc.nat(), fc.nat(0x23), (init, around, at, byte) => {
       const input = toBinary(TxnRequestSchema, create(TxnRequestSchema, within(init, around)));
       if (input.length > 0) input[at % input.length] = byte;
-      expect(outcome(() => atOnce(decodeTxnInSlices(input)))).toEqual(outcome(() => decodeTxn(input)));
+      expect(outcome(() => runToCompletion(decodeTxnInSlices(input)))).toEqual(outcome(() => decodeTxn(input)));
     }),
     { numRuns: 1000 },
   );

@@ -8,7 +8,7 @@ import {
   type TxnRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { decodeRequest } from "../../../server/proto/decode-request.ts";
-import { hasTooManyParts, outlineOf } from "../../../server/proto/message-walk.ts";
+import { hasTooManyObjects, scanMessage } from "../../../server/proto/message-walk.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 
 /** As many as a request has room for. */
@@ -30,7 +30,7 @@ test.each([
     within(0x12, 0x84, 0x89, 0x7a, 0x22, 0x80, 0x89, 0x7a),
   ],
 ])("a million %s are too many", (_, type, bytes) => {
-  expect(hasTooManyParts(type, bytes)).toBe(true);
+  expect(hasTooManyObjects(type, bytes)).toBe(true);
 });
 
 test.each([
@@ -41,13 +41,15 @@ test.each([
     request: { case: "requestPut" as const, value: requestPut },
   }));
   const request: TxnRequest = create(TxnRequestSchema, { success });
-  expect(hasTooManyParts(TxnRequestSchema, toBinary(TxnRequestSchema, request))).toBe(false);
+  expect(hasTooManyObjects(TxnRequestSchema, toBinary(TxnRequestSchema, request))).toBe(false);
 });
 
 test("a group that hides its end in a text does not hide what follows it", () => {
   const group = Buffer.from("7b0a017c08017c", "hex");
-  expect(hasTooManyParts(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0)]))).toBe(true);
-  expect(hasTooManyParts(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0).subarray(0, 300_000)]))).toBe(false);
+  expect(hasTooManyObjects(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0)]))).toBe(true);
+  expect(hasTooManyObjects(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0).subarray(0, 300_000)]))).toBe(
+    false,
+  );
 });
 
 test.each([
@@ -59,7 +61,7 @@ test.each([
   ["a group that does not end in its message", "0a017b"],
 ])("%s, which the decoder might read otherwise, is refused", (_, hex) => {
   const bytes = Buffer.concat([Buffer.from(hex, "hex"), repeated(0x0a, 0)]);
-  expect(() => hasTooManyParts(TxnRequestSchema, bytes)).toThrow(WireError);
+  expect(() => hasTooManyObjects(TxnRequestSchema, bytes)).toThrow(WireError);
 });
 
 /** Messages within a message, elements of lists and unknown fields. */
@@ -115,7 +117,7 @@ test.each([
         return;
       }
       decoded++;
-      expect(outlineOf(type, bytes).decodedBytes).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
+      expect(scanMessage(type, bytes).decodedBytes).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
     }),
     { numRuns: 20_000 },
   );

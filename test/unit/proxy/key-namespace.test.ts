@@ -37,7 +37,7 @@ test("a key is in an interval exactly if it is there under the namespace, and co
       const inside = namespace.interval({ key: from, rangeEnd: end });
       const stored = namespace.interval({ key: asked, rangeEnd: NONE }).key;
       expect(holds(inside, stored)).toBe(holds({ key: from, rangeEnd: end }, asked));
-      expect(namespace.inner(stored)).toEqual(asked);
+      expect(namespace.stripPrefix(stored)).toEqual(asked);
     }),
   );
 });
@@ -49,7 +49,7 @@ function holds({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }, ask
 
 test("a key of somebody else is not inside", () => {
   const namespace = new KeyNamespace(bytes("ns/"));
-  expect([namespace.inner(bytes("ns")), namespace.inner(bytes("other"))]).toEqual([undefined, undefined]);
+  expect([namespace.stripPrefix(bytes("ns")), namespace.stripPrefix(bytes("other"))]).toEqual([undefined, undefined]);
 });
 
 test("an empty key is refused, for with the prefix it would be one", () => {

@@ -2,7 +2,7 @@ import { create, fromBinary, isMessage, toBinary, type Message } from "@bufbuild
 import type { GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { byteString } from "../../../server/base/byte-string.ts";
 import type { Timing } from "../../../server/client/timing.ts";
-import { eventOf } from "../../../server/mvcc/events.ts";
+import { toWatchEvent } from "../../../server/mvcc/events.ts";
 import type { KeyValue } from "../../../server/proto/gen/kv_pb.js";
 import { Event_EventType as EventType } from "../../../server/proto/gen/kv_pb.js";
 import {
@@ -195,7 +195,7 @@ export class LeasedCluster {
     const outcome = this.machine.apply(init);
     if (outcome.fault !== undefined) throw new RpcError(Code.FAILED_PRECONDITION, outcome.fault);
     if (outcome.changes.length > 0) {
-      this.history.push({ revision: BigInt(outcome.revision), events: outcome.changes.map(eventOf) });
+      this.history.push({ revision: BigInt(outcome.revision), events: outcome.changes.map(toWatchEvent) });
       for (const listen of this.#listeners) listen();
     }
     return outcome;

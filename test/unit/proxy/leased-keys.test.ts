@@ -13,7 +13,7 @@ function owner(maxOwned?: number) {
   const keys = new LeasedKeys(() => clock.nowMs, maxOwned);
   const own = (key: string, revision = 5n): void => {
     const acquisition = keys.beginAcquisition(bytes(key));
-    acquisition.keep(revision, create(KeyValueSchema, { key: bytes(key), value: bytes("v") }));
+    acquisition.commit(revision, create(KeyValueSchema, { key: bytes(key), value: bytes("v") }));
     acquisition.finish();
   };
   return { clock, keys, own };
@@ -22,19 +22,19 @@ function owner(maxOwned?: number) {
 test("what is over before the answer has come is not owned", () => {
   const { keys } = owner();
   const asked = keys.beginAcquisition(K);
-  keys.end(K, 5n);
-  asked.keep(5n, undefined);
+  keys.endOwnership(K, 5n);
+  asked.commit(5n, undefined);
   expect(keys.read(K)).toBe(undefined);
-  asked.keep(6n, undefined);
+  asked.commit(6n, undefined);
   expect(keys.read(K)?.revision).toBe(6n);
 });
 
 test("the end of an earlier time does not end a later one", () => {
   const { keys, own } = owner();
   own("k", 9n);
-  keys.end(K, 8n);
+  keys.endOwnership(K, 8n);
   expect(keys.read(K)?.revision).toBe(9n);
-  keys.end(K, 9n);
+  keys.endOwnership(K, 9n);
   expect(keys.read(K)).toBe(undefined);
 });
 
@@ -42,10 +42,10 @@ test("an acquisition of a session that is over gives nothing", () => {
   const { keys } = owner();
   const asked = keys.beginAcquisition(K);
   keys.forgetAll();
-  asked.keep(5n, undefined);
+  asked.commit(5n, undefined);
   expect(keys.owned(K)).toBe(undefined);
   const again = keys.beginAcquisition(K);
-  asked.keep(5n, undefined);
+  asked.commit(5n, undefined);
   asked.finish();
   expect([keys.read(K), keys.mayAcquire(K)]).toEqual([undefined, false]);
   again.finish();
@@ -65,7 +65,7 @@ test("a key is not acquired while it is owned, acquired, given up, held or postp
   expect(may()).toBe(false);
   two.finish();
   expect(may()).toBe(true);
-  const hold = keys.hold([{ key: bytes("a"), rangeEnd: Uint8Array.of(0) }]);
+  const hold = keys.blockAcquisition([{ key: bytes("a"), rangeEnd: Uint8Array.of(0) }]);
   expect(may()).toBe(false);
   hold.finish();
   keys.postpone(K);
@@ -78,14 +78,14 @@ test("a key is not acquired while it is owned, acquired, given up, held or postp
 test("with no room left the key that was not read for longest goes, if that is long ago", () => {
   const { clock, keys, own } = owner(2);
   own("a");
-  expect(keys.idle()).toBe(undefined);
+  expect(keys.evictionCandidate()).toBe(undefined);
   own("b");
   clock.nowMs = 1000;
   keys.read(bytes("a"));
   clock.nowMs = 59_999;
-  expect([keys.mayAcquire(K), keys.idle()]).toEqual([false, undefined]);
+  expect([keys.mayAcquire(K), keys.evictionCandidate()]).toEqual([false, undefined]);
   clock.nowMs = 60_000;
-  expect(text(keys.idle()?.[0])).toBe("b");
+  expect(text(keys.evictionCandidate()?.[0])).toBe("b");
 });
 
 test("too many changes of a key under way hold up the next one until they are over", async () => {
@@ -95,12 +95,12 @@ test("too many changes of a key under way hold up the next one until they are ov
   const put = create(PutRequestSchema, { key: K, value: bytes("w") });
   const writes = Array.from({ length: 128 }, () => owned.beginWrite());
   let isFree = false;
-  const free = owned.crowd!.then(() => (isFree = true));
+  const free = owned.backpressure!.then(() => (isFree = true));
   for (const [at, write] of writes.entries()) {
     expect([owned.isSettled, isFree]).toEqual([false, false]);
     write.end([{ key: K, revision: 10n + BigInt(at), put }]);
   }
   await free;
-  expect([owned.isSettled, owned.crowd]).toEqual([true, undefined]);
+  expect([owned.isSettled, owned.backpressure]).toEqual([true, undefined]);
   expect(owned.kv).toMatchObject({ version: 128n, modRevision: 137n, value: bytes("w") });
 });

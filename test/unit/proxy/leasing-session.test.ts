@@ -27,7 +27,7 @@ function world() {
       return { close: () => void log.push("watch closed") };
     },
     keys: { key: new Uint8Array(), rangeEnd: new Uint8Array() },
-    mayRead: async () => undefined,
+    checkReadAccess: async () => undefined,
     // What sleeps wakes up later than it should where the process was stopped.
     timing: { nowMs: () => timing.nowMs() + cluster.lateMs, sleep: (ms, signal) => timing.sleep(ms, signal) },
     logger: {

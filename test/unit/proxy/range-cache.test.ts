@@ -12,19 +12,19 @@ const answer = (count: bigint) => create(RangeResponseSchema, { count });
 
 function filled(...requests: readonly RangeRequest[]): RangeCache {
   const cache = new RangeCache();
-  for (const request of requests) cache.begin(request, "").keep(answer(1n));
+  for (const request of requests) cache.begin(request, "").store(answer(1n));
   return cache;
 }
 
 test("what was read linearizably answers a serializable read of the same", () => {
   const cache = new RangeCache();
-  cache.begin(ask("a", "", { serializable: false }), "").keep(answer(7n));
+  cache.begin(ask("a", "", { serializable: false }), "").store(answer(7n));
   expect(cache.get(ask("a"), "")?.count).toBe(7n);
 });
 
 test("an answer is for the caller who got it and for the same question alone", () => {
   const cache = new RangeCache();
-  cache.begin(ask("a"), "alice").keep(answer(1n));
+  cache.begin(ask("a"), "alice").store(answer(1n));
   expect(cache.get(ask("a"), "alice")?.count).toBe(1n);
   expect(cache.get(ask("a"), "bob")).toBeUndefined();
   expect(cache.get(ask("a", "", { keysOnly: true }), "alice")).toBeUndefined();
@@ -64,17 +64,17 @@ test("an answer that a change overtook is not kept", () => {
   const overtaken = cache.begin(ask("a", "c"), "");
   const untouched = cache.begin(ask("x"), "");
   cache.invalidate(keys("b"));
-  overtaken.keep(answer(1n));
-  untouched.keep(answer(2n));
+  overtaken.store(answer(1n));
+  untouched.store(answer(2n));
   expect(cache.get(ask("a", "c"), "")).toBeUndefined();
   expect(cache.get(ask("x"), "")?.count).toBe(2n);
 });
 
 test("the answer that was not asked for longest makes room", () => {
   const cache = new RangeCache(2);
-  for (const key of ["a", "b"]) cache.begin(ask(key), "").keep(answer(1n));
+  for (const key of ["a", "b"]) cache.begin(ask(key), "").store(answer(1n));
   cache.get(ask("a"), "");
-  cache.begin(ask("c"), "").keep(answer(1n));
+  cache.begin(ask("c"), "").store(answer(1n));
   expect(["a", "b", "c"].filter((key) => cache.get(ask(key), ""))).toEqual(["a", "c"]);
 });
 
@@ -99,7 +99,7 @@ test("whatever is asked, kept and changed: nothing older than the last change of
         const newest = touched.map((one) => versions.get(one) ?? 0n).reduce((a, b) => (a > b ? a : b), 0n);
         const known = cache.get(ask(first, end), "");
         if (known) expect(known.count).toBe(newest);
-        else cache.begin(ask(first, end), "").keep(answer(newest));
+        else cache.begin(ask(first, end), "").store(answer(newest));
       }
     }),
   );

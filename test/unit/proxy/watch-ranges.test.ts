@@ -4,7 +4,11 @@ import { expect, test } from "vitest";
 import { Event_EventType as EventType } from "../../../server/proto/gen/kv_pb.js";
 import { WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { WatchRanges, type WatchSink } from "../../../server/proxy/watch-ranges.ts";
-import { WatchReceiver, type WatchNews, type WatchWishes } from "../../../server/proxy/watch-receiver.ts";
+import {
+  WatchReceiver,
+  type WatchNotification,
+  type WatchReceiverOptions,
+} from "../../../server/proxy/watch-receiver.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text));
 const KEYS = { key: Uint8Array.of(97), rangeEnd: new Uint8Array() };
@@ -38,17 +42,17 @@ function cluster(): { readonly ranges: WatchRanges; readonly watches: FakeWatch[
 
 interface Watcher {
   readonly receiver: WatchReceiver;
-  readonly news: WatchNews[];
+  readonly news: WatchNotification[];
   /** The revisions of the events that it has got. */
   readonly revisions: () => bigint[];
 }
 
-function watcher(wishes: Partial<WatchWishes> = {}): Watcher {
-  const news: WatchNews[] = [];
+function watcher(wishes: Partial<WatchReceiverOptions> = {}): Watcher {
+  const news: WatchNotification[] = [];
   const all = {
     startRevision: 0n,
-    wantsProgress: false,
-    wantsPrevious: false,
+    progressNotify: false,
+    includePrevKv: false,
     noPut: false,
     noDelete: false,
     ...wishes,
@@ -154,7 +158,7 @@ test("who reads history is not joined to the others before its events are", () =
 
 test("each gets what it wants: filters, previous values and progress", () => {
   const { ranges, watches } = cluster();
-  const all = watcher({ wantsPrevious: true, wantsProgress: true });
+  const all = watcher({ includePrevKv: true, progressNotify: true });
   const deletes = watcher({ noPut: true });
   for (const { receiver } of [all, deletes]) ranges.add(KEYS, receiver, undefined);
   watches[0]!.say(created(10n));

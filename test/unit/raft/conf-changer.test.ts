@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { ConfChangeType } from "../../../server/proto/raft-message.ts";
 import type { ConfChangeSingle } from "../../../server/proto/raft-message.ts";
-import { changeSimply, enterJoint, leaveJoint } from "../../../server/raft/conf-changer.ts";
+import { simpleChange, enterJoint, leaveJoint } from "../../../server/raft/conf-changer.ts";
 import type { ChangeResult, Members } from "../../../server/raft/conf-changer.ts";
 import { restoreMembers } from "../../../server/raft/conf-restore.ts";
 import { confStateOf, emptyConfiguration, isJoint } from "../../../server/raft/configuration.ts";
@@ -25,12 +25,12 @@ type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 
 const empty: Members = { configuration: emptyConfiguration, progress: new Map() };
 const bootstrapped = ["1", "2", "3"].reduce((members, id) => {
-  const result = changeSimply(members, [{ type: ConfChangeType.AddNode, nodeId: BigInt(id) }], options);
+  const result = simpleChange(members, [{ type: ConfChangeType.AddNode, nodeId: BigInt(id) }], options);
   return "members" in result ? result.members : members;
 }, empty);
 
 function take(members: Members, { kind, changes }: Step): ChangeResult {
-  if (kind === "simple") return changeSimply(members, changes, options);
+  if (kind === "simple") return simpleChange(members, changes, options);
   return kind === "enter"
     ? enterJoint(members, changes, { ...options, autoLeave: true })
     : leaveJoint(members, options);

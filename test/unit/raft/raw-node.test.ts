@@ -17,7 +17,7 @@ describe("after a standstill of its process", () => {
     const follower = group.node(2n);
     // The longest that an election may take to be due, less one tick.
     for (let tick = 1; tick < 10; tick++) follower.tick();
-    follower.afterStandstill();
+    follower.resumeAfterPause();
     group.tick(2n, 2);
     expect(follower.basicStatus()).toMatchObject({ role: "follower", leader: 1n });
     group.tick(2n, 20);
@@ -29,7 +29,7 @@ describe("after a standstill of its process", () => {
     const leader = group.elect(1n);
     // The first check is passed by what it heard when it was elected; the next one would not be.
     group.tick(1n, 19);
-    leader.afterStandstill();
+    leader.resumeAfterPause();
     group.tick(1n, 2);
     group.settle();
     group.tick(1n, 1);
@@ -462,7 +462,7 @@ test.each([
     const { confState } = group.storages.get(3n)!.initialState();
     const snapshot = { data: undefined, metadata: { index, term: 2, confState } };
     const message = makeMessage({ type: MessageType.Snap, to: 3n, from, term: 3, snapshot });
-    expect(follower.canTakeSnapshot(message)).toBe(answered !== undefined);
+    expect(follower.canAcceptSnapshot(message)).toBe(answered !== undefined);
     follower.step(message);
     const { messages } = follower.ready();
     expect(messages.map((answer) => [answer.to, answer.index])).toEqual(answered === undefined ? [] : [answered]);

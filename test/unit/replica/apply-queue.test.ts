@@ -28,7 +28,7 @@ class SlowClock extends ManualClock {
     return this.nowMs;
   }
 
-  override nextTurn(run: () => void): void {
+  override nextIteration(run: () => void): void {
     this.turns.push(run);
   }
 }

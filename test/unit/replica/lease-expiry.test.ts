@@ -6,7 +6,7 @@ import { Leadership } from "../../../server/replica/leadership.ts";
 import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
 import { LeaseExpiry, type LeaseExpiryOptions } from "../../../server/replica/lease-expiry.ts";
-import { MEMBER_ITSELF, type Asker } from "../../../server/replica/proposals.ts";
+import { INTERNAL_CONTEXT, type RequestContext } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { PeerCalls } from "../../../server/ports/network.ts";
@@ -104,7 +104,7 @@ test("nobody is told of a lease's keys while a large deletion has taken only som
   for (let i = 0; i < 3000; i++) machine.put(`k${String(i)}`, "", 7n);
   lead(setup);
   const finish = machine.applyHalf({ deleteRange: { key: Buffer.from("k"), rangeEnd: Buffer.from("l") } });
-  const told = keeper.timeToLiveHere(7n, true);
+  const told = keeper.timeToLiveAsLeader(7n, true);
   for (let turn = 0; turn < 20; turn++) {
     await settle();
     if (turn === 10) finish();
@@ -130,12 +130,12 @@ test("a follower asks the leader to renew", async () => {
     },
   });
   lead(setup, OTHER);
-  expect(await setup.keeper.renew(7n, MEMBER_ITSELF)).toBe(42);
+  expect(await setup.keeper.renew(7n, INTERNAL_CONTEXT)).toBe(42);
   expect(asked).toEqual([[["http://other:2380"], 7n]]);
 });
 
 test("a renewal that is cancelled on its way to the leader ends in the words of etcd 3.7", async () => {
-  const asker = { ...MEMBER_ITSELF, isCancelled: false };
+  const asker = { ...INTERNAL_CONTEXT, isCancelled: false };
   const setup = setUp({
     renewLease: async () => {
       asker.isCancelled = true;
@@ -156,7 +156,7 @@ test("a leader that cannot be reached is asked again until the request times out
     },
   });
   lead(setup, OTHER);
-  const renewal = setup.keeper.renew(7n, MEMBER_ITSELF);
+  const renewal = setup.keeper.renew(7n, INTERNAL_CONTEXT);
   const outcome = expect(renewal).rejects.toMatchObject({ fault: "timeout" });
   for (let passedMs = 0; passedMs <= 5000; passedMs += 50) {
     await settle();
@@ -170,7 +170,7 @@ test("a leader that does not answer is left for the next one", async () => {
   const setup = setUp({ renewLease: () => new Promise(() => undefined) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   lead(setup, OTHER);
-  const renewal = setup.keeper.renew(7n, MEMBER_ITSELF);
+  const renewal = setup.keeper.renew(7n, INTERNAL_CONTEXT);
   await settle();
   lead(setup);
   await settle();
@@ -185,7 +185,7 @@ test("a lease that the leader does not know is not asked for twice", async () =>
     },
   });
   lead(setup, OTHER);
-  await expect(setup.keeper.renew(7n, MEMBER_ITSELF)).rejects.toMatchObject({ fault: "lease-not-found" });
+  await expect(setup.keeper.renew(7n, INTERNAL_CONTEXT)).rejects.toMatchObject({ fault: "lease-not-found" });
 });
 
 test("a bug here is not mistaken for a leader that cannot be reached", async () => {
@@ -202,7 +202,7 @@ test("a bug here is not mistaken for a leader that cannot be reached", async () 
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 1000n } });
   setup.machine.apply({ leaseCheckpoint: { checkpoints: [{ ID: 7n, remainingTTL: 500n }] } });
   lead(setup);
-  await expect(setup.keeper.renew(7n, MEMBER_ITSELF)).rejects.toBe(bug);
+  await expect(setup.keeper.renew(7n, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
 test("a bug in asking the leader ends the request too", async () => {
@@ -213,12 +213,12 @@ test("a bug in asking the leader ends the request too", async () => {
     },
   });
   lead(setup, OTHER);
-  await expect(setup.keeper.timeToLive(7n, false, MEMBER_ITSELF)).rejects.toBe(bug);
+  await expect(setup.keeper.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
 /** Whether the cluster has confirmed a leader. */
-function confirmation(): { isCurrent: boolean; readonly look: () => void } {
-  return { isCurrent: true, look: () => undefined };
+function confirmation(): { isCurrent: boolean; readonly check: () => void } {
+  return { isCurrent: true, check: () => undefined };
 }
 
 test("a leader that has not heard from the cluster revokes nothing, and what it could not hear does not count", () => {
@@ -240,8 +240,8 @@ test("a leader that has not heard from the cluster revokes nothing, and what it 
 });
 
 test("a revoke is for the leader that decided it: another one has given the lease its time anew", () => {
-  const askers: Asker[] = [];
-  const setup = setUp({}, { propose: async (_command, _caller, asker) => void askers.push(asker ?? MEMBER_ITSELF) });
+  const askers: RequestContext[] = [];
+  const setup = setUp({}, { propose: async (_command, _caller, asker) => void askers.push(asker ?? INTERNAL_CONTEXT) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   lead(setup);
   setup.clock.advance(11_500);
@@ -254,7 +254,7 @@ test("a leader answers for a lease when it has applied what is committed: the gr
   const applied = new AppliedIndex(4);
   const setup = setUp({}, { applied, committed: () => 5 });
   lead(setup);
-  const answer = setup.keeper.timeToLiveHere(7n, false);
+  const answer = setup.keeper.timeToLiveAsLeader(7n, false);
   await settle();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   applied.advanceTo(5);
@@ -265,7 +265,7 @@ test("a leader that is cut off does not say that there is no such lease: another
   const heard = Promise.withResolvers<undefined>();
   const setup = setUp({}, { catchUp: () => heard.promise });
   lead(setup);
-  const questions = [setup.keeper.renewHere(7n, MEMBER_ITSELF), setup.keeper.timeToLiveHere(7n, false)];
+  const questions = [setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT), setup.keeper.timeToLiveAsLeader(7n, false)];
   const outcomes = Promise.all(questions.map((question) => expect(question).rejects.toThrow("not-primary-lessor")));
   await settle();
   lead(setup, OTHER);
@@ -277,7 +277,7 @@ test("a leader that is cut off does not say that there is no such lease: another
 test("a leader that does not get on with applying says so", async () => {
   const setup = setUp({}, { committed: () => 5 });
   lead(setup);
-  const outcome = expect(setup.keeper.renewHere(7n, MEMBER_ITSELF)).rejects.toThrow("timeout-wait-applied");
+  const outcome = expect(setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
   await settle();
   setup.clock.advance(1000);
   await outcome;
@@ -289,13 +289,13 @@ test("a renewal at a leader in doubt waits until it knows whether it leads", asy
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   lead(setup);
   pauseDetector.isCurrent = false;
-  const kept = setup.keeper.renewHere(7n, MEMBER_ITSELF);
+  const kept = setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT);
   await settle();
   pauseDetector.isCurrent = true;
   setup.clock.advance(50);
   expect(await kept).toBe(10);
   pauseDetector.isCurrent = false;
-  const lost = expect(setup.keeper.renewHere(7n, MEMBER_ITSELF)).rejects.toThrow("not-primary-lessor");
+  const lost = expect(setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("not-primary-lessor");
   await settle();
   lead(setup, OTHER);
   setup.clock.advance(50);
@@ -307,7 +307,7 @@ test("another member that renews an expired lease is told at once to ask again: 
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   lead(setup);
   setup.clock.advance(60_000);
-  await expect(setup.keeper.renewHere(7n, MEMBER_ITSELF)).rejects.toThrow("timeout-wait-applied");
+  await expect(setup.keeper.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
 });
 
 test.each([
@@ -320,7 +320,7 @@ test.each([
     const setup = setUp({}, { hasFastKeepAlive, committed: () => 5 });
     setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
     lead(setup);
-    expect(await Promise.race([setup.keeper.renew(id, MEMBER_ITSELF), settle().then(() => "waits")])).toBe(outcome);
+    expect(await Promise.race([setup.keeper.renew(id, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(outcome);
   },
 );
 

@@ -59,7 +59,7 @@ test("tokens end with a user's password, and all of them with auth", () => {
   const { logins } = setUp();
   logins.add("u", "a.1");
   logins.add("v", "b.2");
-  logins.end("u");
+  logins.revokeUser("u");
   expect([logins.userOf("a.1"), logins.userOf("b.2")]).toEqual([undefined, "v"]);
   logins.clear();
   expect(logins.userOf("b.2")).toBe(undefined);

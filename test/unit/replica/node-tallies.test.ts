@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import { RangeRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { ApplyTallies } from "../../../server/replica/apply-tallies.ts";
-import { HeartbeatPace } from "../../../server/consensus/heartbeat-pace.ts";
-import { NodeTallies } from "../../../server/replica/node-tallies.ts";
+import { ApplyStats } from "../../../server/replica/apply-tallies.ts";
+import { HeartbeatMonitor } from "../../../server/consensus/heartbeat-pace.ts";
+import { NodeStats } from "../../../server/replica/node-tallies.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
@@ -17,25 +17,25 @@ describe("what was applied", () => {
     ["AuthUserAdd", { authUserAdd: {} }],
     ["unknown", {}],
   ])("is told under etcd's name: %s", (name, fields) => {
-    const tallies = new ApplyTallies();
+    const tallies = new ApplyStats();
     tallies.onApplied(create(InternalRaftRequestSchema, { header: { ID: 1n }, ...fields }), undefined, 1);
     expect(tallies.operations.map(({ operation }) => operation)).toEqual([name]);
   });
 
   test("a fault is a failure, a compacted revision is an answer, and slow is slower than the limit", () => {
-    const tallies = new ApplyTallies(100);
+    const tallies = new ApplyStats(100);
     const request = create(InternalRaftRequestSchema, { put: {} });
     tallies.onApplied(request, undefined, 100);
     tallies.onApplied(request, "compacted", 101);
     tallies.onApplied(request, "lease-not-found", 1);
     const [put] = tallies.operations;
-    expect([put?.succeeded.count, put?.failed.count, tallies.slow]).toEqual([2, 1, 1]);
+    expect([put?.succeeded.count, put?.failed.count, tallies.slowCount]).toEqual([2, 1, 1]);
   });
 });
 
 test("whoever asked hears of what was slow", () => {
   const heard: unknown[] = [];
-  const tallies = new ApplyTallies(100, (...slow) => heard.push(slow));
+  const tallies = new ApplyStats(100, (...slow) => heard.push(slow));
   const request = create(RangeRequestSchema);
   tallies.onRange(request, true, 100);
   tallies.onRange(request, true, 101);
@@ -45,7 +45,7 @@ test("whoever asked hears of what was slow", () => {
 describe("a member's tallies", () => {
   test("measure what succeeds, in seconds", async () => {
     const clock = new ManualClock();
-    const tallies = new NodeTallies({ nowMs: () => clock.monotonicMs() });
+    const tallies = new NodeStats({ nowMs: () => clock.monotonicMs() });
     const { commitSeconds } = tallies.disk;
     await tallies.timed(commitSeconds, async () => {
       clock.advance(1500);
@@ -56,7 +56,7 @@ describe("a member's tallies", () => {
   });
 
   test("count leases by what was applied, promotions by their fault, checks by what they found last", () => {
-    const tallies = new NodeTallies();
+    const tallies = new NodeStats();
     tallies.onFacts([
       { kind: "lease-granted", id: 1n, ttlSeconds: 5 },
       { kind: "lease-granted", id: 2n, ttlSeconds: 6 },
@@ -77,7 +77,7 @@ describe("a member's tallies", () => {
 test("a heartbeat is late more than two ticks after the one before, to the same peer, by the same leader", () => {
   const clock = new ManualClock();
   let late = 0;
-  const pace = new HeartbeatPace(100, () => late++);
+  const pace = new HeartbeatMonitor(100, () => late++);
   const send = (to: bigint, type: Message["type"] = MessageType.Heartbeat): void => {
     pace.onSending(makeMessage({ type, to }), clock);
   };

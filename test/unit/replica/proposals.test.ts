@@ -3,7 +3,12 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { must } from "../../../server/base/assert.ts";
 import type { Outcome } from "../../../server/apply/outcome.ts";
 import type { DomainError } from "../../../server/base/domain-error.ts";
-import { MAX_QUEUED_BYTES, MAX_QUEUED_PROPOSALS, Proposals, type Asker } from "../../../server/replica/proposals.ts";
+import {
+  MAX_QUEUED_BYTES,
+  MAX_QUEUED_PROPOSALS,
+  Proposals,
+  type RequestContext,
+} from "../../../server/replica/proposals.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { encodeCommand } from "../../../server/replica/command.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -35,12 +40,12 @@ describe("proposals", () => {
       prefersRevocations: true,
       applyLag: () => lag,
       onQueued: () => void woken++,
-      onGivenUp: () => void givenUp++,
+      onAbandoned: () => void givenUp++,
       timeoutFault: () => "timeout",
     });
   });
 
-  const put = (value = "v", asker?: Asker) =>
+  const put = (value = "v", asker?: RequestContext) =>
     proposals.propose((id) => encodeCommand({ put: { key: bytes("k"), value: bytes(value) } }, id, undefined), asker);
 
   /** What raft is offered now, by id. */

@@ -4,7 +4,12 @@ import { must } from "../../../server/base/assert.ts";
 import { compareBytes } from "../../../server/base/bytes.ts";
 import type { DiskFile } from "../../../server/ports/disk.ts";
 import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
-import { BboltWriter, encodeMetas, type DatabaseLayout, type PageRoom } from "../../../server/snapshot/bbolt-writer.ts";
+import {
+  BboltWriter,
+  encodeMetas,
+  type DatabaseLayout,
+  type PageAllocator,
+} from "../../../server/snapshot/bbolt-writer.ts";
 import { databaseBytes } from "../../../server/snapshot/database-stream.ts";
 import { gather } from "../../support/snapshot-rows.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
@@ -13,7 +18,7 @@ type Row = readonly [Uint8Array, Uint8Array];
 
 async function written(buckets: ReadonlyMap<string, readonly Row[]>): Promise<DiskFile> {
   const pages: Uint8Array[] = [];
-  const write = (room?: PageRoom): DatabaseLayout => {
+  const write = (room?: PageAllocator): DatabaseLayout => {
     const writer = new BboltWriter(room);
     for (const [name, rows] of buckets) {
       writer.beginBucket(name);

@@ -1,28 +1,28 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { DialGate } from "../../../server/transport/dial-gate.ts";
+import { DialBackoff } from "../../../server/transport/dial-gate.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 describe("the gate before a peer", () => {
   let clock: ManualClock;
   let events: string[];
-  let gate: DialGate;
+  let gate: DialBackoff;
 
   beforeEach(() => {
     clock = new ManualClock();
     events = [];
-    gate = new DialGate({
+    gate = new DialBackoff({
       clock,
-      onOpened: () => void events.push("opened"),
+      onReachable: () => void events.push("opened"),
       onFailed: () => void events.push("failed"),
     });
   });
 
-  const enter = (name: string): (() => void) => gate.enter(() => void events.push(name));
+  const enter = (name: string): (() => void) => gate.enqueue(() => void events.push(name));
 
   test("lets one attempt at a time through until the peer has answered, then everybody", () => {
     for (const name of ["a", "b", "c"]) enter(name);
     expect(events).toEqual(["a"]);
-    gate.answered();
+    gate.onResponse();
     expect(events).toEqual(["a", "opened", "b", "c"]);
     enter("d");
     expect(events.at(-1)).toBe("d");
@@ -33,10 +33,10 @@ describe("the gate before a peer", () => {
     const leave = enter("b");
     enter("c");
     leave();
-    gate.failed();
+    gate.onFailure();
     enter("a");
     clock.advance(100);
-    gate.failed();
+    gate.onFailure();
     clock.advance(200);
     expect(events).toEqual(["a", "failed", "c", "failed", "a"]);
   });
@@ -48,10 +48,10 @@ describe("the gate before a peer", () => {
     const beganMs: number[] = [];
     const dial = (): void => {
       beganMs.push(clock.monotonicMs());
-      gate.failed(isRefused);
-      gate.enter(dial);
+      gate.onFailure(isRefused);
+      gate.enqueue(dial);
     };
-    gate.enter(dial);
+    gate.enqueue(dial);
     for (let ms = 0; ms < 4000; ms++) clock.advance(1);
     expect(beganMs.map((ms, i) => ms - (beganMs[i - 1] ?? ms))).toEqual(waitsMs);
   });
@@ -60,13 +60,13 @@ describe("the gate before a peer", () => {
     for (const waitMs of [0, 100, 200]) {
       enter("a");
       clock.advance(waitMs);
-      gate.failed();
+      gate.onFailure();
     }
     enter("a");
     clock.advance(400);
-    gate.answered();
+    gate.onResponse();
     enter("b");
-    gate.failed();
+    gate.onFailure();
     enter("c");
     clock.advance(99);
     expect(events.at(-1)).toBe("failed");
@@ -78,19 +78,19 @@ describe("the gate before a peer", () => {
     enter("a");
     clock.advance(3000);
     enter("b");
-    gate.failed();
+    gate.onFailure();
     expect(events).toEqual(["a", "failed", "b"]);
   });
 
   test("stays open while a stream is up, whatever else fails, and closes with the last", () => {
     for (const name of ["a", "b"]) enter(name);
-    gate.answered();
-    gate.streamBegan();
-    gate.failed();
-    expect(gate.isOpen).toBe(true);
+    gate.onResponse();
+    gate.onStreamOpened();
+    gate.onFailure();
+    expect(gate.isReachable).toBe(true);
     expect(events).not.toContain("failed");
-    gate.streamEnded();
-    expect(gate.isOpen).toBe(false);
+    gate.onStreamClosed();
+    expect(gate.isReachable).toBe(false);
     for (const name of ["c", "d"]) enter(name);
     clock.advance(100);
     expect(events).toEqual(["a", "opened", "b", "c"]);
@@ -98,12 +98,12 @@ describe("the gate before a peer", () => {
 
   test("lets the next attempt pass the wait when the peer seems to be back", () => {
     enter("a");
-    gate.failed();
+    gate.onFailure();
     enter("b");
-    gate.hurry();
+    gate.retryNow();
     expect(events).toEqual(["a", "failed", "b"]);
     // The time begins anew.
-    gate.failed();
+    gate.onFailure();
     enter("c");
     clock.advance(100);
     expect(events.at(-1)).toBe("c");
@@ -111,19 +111,19 @@ describe("the gate before a peer", () => {
 
   test("lets one attempt, not more, overtake one that hangs when the peer seems to be back", () => {
     for (const name of ["a", "b", "c"]) enter(name);
-    gate.hurry();
+    gate.retryNow();
     expect(events).toEqual(["a", "b"]);
-    gate.answered();
+    gate.onResponse();
     expect(events).toEqual(["a", "b", "opened", "c"]);
     // The one that hung is no news.
-    gate.streamBegan();
-    gate.failed();
-    expect(gate.isOpen).toBe(true);
+    gate.onStreamOpened();
+    gate.onFailure();
+    expect(gate.isReachable).toBe(true);
   });
 
   test("lets nobody through after it has been closed", () => {
     enter("a");
-    gate.failed();
+    gate.onFailure();
     enter("b");
     gate.close();
     clock.advance(10_000);

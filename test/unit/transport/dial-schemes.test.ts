@@ -27,7 +27,7 @@ async function peerPort(takes: keyof typeof SCHEMES, address: string, tls: Serve
 }
 
 test.each([
-  ["as-urls-say", ["plain", "plain", "fails", "plain"]],
+  ["by-url-scheme", ["plain", "plain", "fails", "plain"]],
   ["where-possible", ["plain", "secured", "secured", "secured"]],
   ["always", ["fails", "secured", "secured", "secured"]],
 ] as const satisfies readonly [PeerSecurity, readonly string[]][])(

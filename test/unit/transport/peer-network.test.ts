@@ -207,7 +207,7 @@ test("a proposal leaves at once or not at all: behind a peer that does not read 
   const proposal = message({ type: MessageType.Prop, entries: [entry(0, 1024 * 1024)] });
   let sent = 0;
   // Until the system's buffers are full.
-  for (; one.network.isFlowing(N2); sent++) one.network.send([proposal]);
+  for (; one.network.canSendNow(N2); sent++) one.network.send([proposal]);
   expect(sent).toBeGreaterThan(0);
   const before = one.network.pendingBytesTo(N2);
   one.network.send([proposal]);
@@ -215,7 +215,7 @@ test("a proposal leaves at once or not at all: behind a peer that does not read 
   await vi.waitFor(() => expect(one.handlers.unreachable).toEqual([N2]), soon);
   // What is under way is wanted no more, and the peer has said nothing since: the connection goes, with all that is in it.
   const closed = new Promise((resolve) => socket.once("close", resolve));
-  one.network.takeBackProposals();
+  one.network.withdrawProposals();
   expect(one.network.streamsTo(N2)).toEqual([]);
   socket.resume();
   await closed;
@@ -405,11 +405,11 @@ test("two members that share a URL are told apart by their ids", async () => {
 
 test("after a standstill a peer has to be heard again", async () => {
   const [one, two] = await connectedPair();
-  expect(one.network.isHeard(N2)).toBe(true);
-  one.network.afterStandstill();
-  expect(one.network.isHeard(N2)).toBe(false);
+  expect(one.network.isSeenSincePause(N2)).toBe(true);
+  one.network.afterPause();
+  expect(one.network.isSeenSincePause(N2)).toBe(false);
   two.network.send([heartbeat(1, N1, N2)]);
-  await vi.waitFor(() => expect(one.network.isHeard(N2)).toBe(true), soon);
+  await vi.waitFor(() => expect(one.network.isSeenSincePause(N2)).toBe(true), soon);
 });
 
 test("a snapshot arrives whole, is reported once and released once", async () => {

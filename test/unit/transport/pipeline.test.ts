@@ -6,7 +6,7 @@ import { nodeClock } from "../../../server/host/node-clock.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
-import { isRemoval, Pipeline, type PipelineOptions } from "../../../server/transport/pipeline.ts";
+import { isRemovalReport, Pipeline, type PipelineOptions } from "../../../server/transport/pipeline.ts";
 
 const SELF = 1n;
 const OTHER = 2n;
@@ -20,7 +20,7 @@ test.each<[string, boolean, { readonly status?: number; readonly cluster?: strin
 ])("a refusal %s is this member's removal: %s", (_, expected, { status = 403, cluster = "c1", from = SELF }) => {
   const answer = { status, headers: { "x-etcd-cluster-id": cluster }, body: Buffer.from("") };
   const message = makeMessage({ type: MessageType.Prop, from, to: 3n });
-  expect(isRemoval(answer, message, identity)).toBe(expected);
+  expect(isRemovalReport(answer, message, identity)).toBe(expected);
 });
 
 test.each(["Prop", "ReadIndex"] as const)(
@@ -42,8 +42,8 @@ test.each(["Prop", "ReadIndex"] as const)(
     const pipeline = new Pipeline({
       identity,
       client,
-      data: { headersFor: () => ({}) },
-      urls: { pick: () => url, unreachable: () => {} },
+      dataCheck: { headersFor: () => ({}) },
+      urls: { pick: () => url, markUnreachable: () => {} },
       status: { up: () => {}, down: () => {} },
       mayPost: () => true,
       onSent: () => setImmediate(() => onOver?.()),

@@ -103,11 +103,11 @@ describe("joining a running cluster as the member that one was told to be", () =
 
   test("the flags may name a member by another name of the same address", async () => {
     const asked: string[] = [];
-    const addressOf = async (host: string): Promise<string> => {
+    const resolveHost = async (host: string): Promise<string> => {
       asked.push(host);
       return host.replace("x-", "10.0.0.");
     };
-    const sameUrls = sameUrlsByAddress({ addressOf, clock: new ManualClock(), logger });
+    const sameUrls = sameUrlsByAddress({ resolveHost, clock: new ManualClock(), logger });
     const byAddress = member(5n, ["http://10.0.0.1:2380"], { isLearner: true });
     expect((await join([RUNS, byAddress], undefined, sameUrls)).selfId).toBe(5n);
     expect(asked.toSorted()).toEqual(["10.0.0.1", "x-1"]);

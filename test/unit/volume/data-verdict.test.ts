@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import {
-  judgeData,
-  judgePositions,
+  checkDataIdentity,
+  checkLogPositions,
   type DataSurvey,
   type FoundLog,
   type FoundStore,
 } from "../../../server/volume/data-verdict.ts";
-import type { LogMark } from "../../../server/volume/log-mark.ts";
+import type { LogIdentity } from "../../../server/volume/log-mark.ts";
 
-const mark: LogMark = { selfId: 1n, clusterId: 2n, log: 3n };
+const identity: LogIdentity = { selfId: 1n, clusterId: 2n, logId: 3n };
 const contents: FoundLog["contents"] = {
   selfId: 1n,
   clusterId: 2n,
@@ -18,9 +18,9 @@ const contents: FoundLog["contents"] = {
   lastIndex: 20,
   termAt: (index) => (index > 20 ? undefined : 5),
 };
-const log: FoundLog = { mark, contents };
-const storeMark = { ...mark, bornAt: 0, walFolder: "/logs/a" };
-const store: FoundStore = { folder: "/data/member/store-0", mark: storeMark, namedAfter: 0 };
+const log: FoundLog = { identity, contents };
+const storeMark = { ...identity, bornAt: 0, walFolder: "/logs/a" };
+const store: FoundStore = { folder: "/data/member/store-0", identity: storeMark, indexInName: 0 };
 const survey: DataSurvey = {
   root: "/data",
   isPrepared: true,
@@ -37,15 +37,15 @@ describe("what a start finds", () => {
     ["log and store of one member", {}, "resume"],
     [
       "a log that holds nothing, no store",
-      { store: undefined, log: { mark, contents: { ...contents, hasBegun: false } } },
+      { store: undefined, log: { identity, contents: { ...contents, hasBegun: false } } },
       "begin",
     ],
     [
       "log and store of an earlier release",
-      { log: { contents, mark: undefined }, store: { ...store, mark: undefined } },
+      { log: { contents, identity: undefined }, store: { ...store, identity: undefined } },
       "resume",
     ],
-    ["a log that has got its mark, a store that has not", { store: { ...store, mark: undefined } }, "resume"],
+    ["a log that has got its mark, a store that has not", { store: { ...store, identity: undefined } }, "resume"],
     [
       "a store without its log",
       { log: undefined },
@@ -54,12 +54,12 @@ describe("what a start finds", () => {
     ["a store whose log is elsewhere", { log: undefined, logElsewhere: "/logs/a" }, /start with --wal-dir=\/logs\/a$/],
     [
       "a copy of a data dir without its log, which the other one still has",
-      { log: undefined, store: { ...store, mark: { ...storeMark, walFolder: "/other/member/wal" } } },
+      { log: undefined, store: { ...store, identity: { ...storeMark, walFolder: "/other/member/wal" } } },
       /has lost its WAL, which is not in \/wal: mount .* --wal-dir to its directory\./,
     ],
     [
       "an earlier release's store without a log",
-      { log: undefined, store: { ...store, mark: undefined } },
+      { log: undefined, store: { ...store, identity: undefined } },
       /has lost its WAL/,
     ],
     [
@@ -69,51 +69,51 @@ describe("what a start finds", () => {
     ],
     [
       "an earlier release's whole log without a store",
-      { store: undefined, log: { contents, mark: undefined } },
+      { store: undefined, log: { contents, identity: undefined } },
       "resume",
     ],
     [
       "a log without a mark beside a data dir that nobody has used",
-      { isPrepared: false, store: undefined, log: { contents, mark: undefined } },
+      { isPrepared: false, store: undefined, log: { contents, identity: undefined } },
       /the WAL in \/wal belongs to etcd or/,
     ],
     [
       "an earlier release's log from a snapshot on, without a store",
-      { store: undefined, log: { mark: undefined, contents: { ...contents, markers: [later] } } },
+      { store: undefined, log: { identity: undefined, contents: { ...contents, markers: [later] } } },
       /its store is missing/,
     ],
     [
       "another member's store",
-      { store: { ...store, mark: { ...storeMark, selfId: 9n } } },
+      { store: { ...store, identity: { ...storeMark, selfId: 9n } } },
       /member 9 .* member 1 .* its own/,
     ],
     [
       "another cluster's store",
-      { store: { ...store, mark: { ...storeMark, clusterId: 9n } } },
+      { store: { ...store, identity: { ...storeMark, clusterId: 9n } } },
       /cluster 9, but the WAL/,
     ],
     [
       "another log of the same member",
-      { log: { contents, mark: { ...mark, log: 9n } } },
+      { log: { contents, identity: { ...identity, logId: 9n } } },
       /does not belong to the store/,
     ],
     [
       "a log without a mark beside a store with one",
-      { log: { contents, mark: undefined } },
+      { log: { contents, identity: undefined } },
       /does not belong to the store/,
     ],
     [
       "a log with another member's mark",
-      { log: { contents, mark: { ...mark, selfId: 9n } } },
+      { log: { contents, identity: { ...identity, selfId: 9n } } },
       /its marker file names member 9/,
     ],
   ])("%s", (_, found, verdict) => {
-    const judged = judgeData({ ...survey, ...found });
+    const judged = checkDataIdentity({ ...survey, ...found });
     if (typeof verdict === "string") expect(judged.kind).toBe(verdict);
     else expect(judged).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
   });
 
-  const installed = { ...store, mark: { ...storeMark, bornAt: 30 } };
+  const installed = { ...store, identity: { ...storeMark, bornAt: 30 } };
   const released = { ...contents, firstIndex: 10, markers: [later] };
   test.each<
     [what: string, of: FoundLog["contents"], FoundStore, index: number, term: number, verdict: string | RegExp]
@@ -125,12 +125,19 @@ describe("what a start finds", () => {
     [
       "a snapshot's store over entries that were never committed",
       contents,
-      { ...installed, mark: { ...storeMark, bornAt: 15 } },
+      { ...installed, identity: { ...storeMark, bornAt: 15 } },
       15,
       6,
       "installed",
     ],
-    ["the same of an earlier release", contents, { ...store, mark: undefined, namedAfter: 30 }, 30, 6, "installed"],
+    [
+      "the same of an earlier release",
+      contents,
+      { ...store, identity: undefined, indexInName: 30 },
+      30,
+      6,
+      "installed",
+    ],
     [
       "a store that ends before its log begins",
       released,
@@ -158,7 +165,7 @@ describe("what a start finds", () => {
     ["the same after a snapshot that the log knew of", contents, installed, 31, 6, /the WAL is an older copy/],
     ["log and store with different entries", contents, store, 15, 4, /term 5 in the WAL and term 4 in the store/],
   ])("%s", (_, found, place, index, term, verdict) => {
-    const judged = judgePositions({ mark, contents: found }, place, { index, term });
+    const judged = checkLogPositions({ identity, contents: found }, place, { index, term });
     if (typeof verdict === "string") expect(judged.kind).toBe(verdict);
     else expect(judged).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
   });

@@ -4,7 +4,7 @@ import { must } from "../../../server/base/assert.ts";
 import { bucketKey, META } from "../../../server/backend/buckets.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { dataFolder } from "../../../server/volume/data-folder.ts";
-import { knowsItsMembers } from "../../../server/volume/data-survey.ts";
+import { hasStoredMembership } from "../../../server/volume/data-survey.ts";
 import { recover } from "../../../server/volume/recover.ts";
 import type { Recovered, RecoverOptions } from "../../../server/volume/recovered.ts";
 import type { Logger } from "../../../server/ports/logger.ts";
@@ -73,7 +73,7 @@ class TestHost {
   }
 
   knowsItsMembers(): Promise<boolean> {
-    return knowsItsMembers(this.#disk, dataFolder("/data", undefined));
+    return hasStoredMembership(this.#disk, dataFolder("/data", undefined));
   }
 
   /** What a copy that was broken off leaves of a log's files. */
@@ -157,12 +157,12 @@ describe("recovering", () => {
 
   test("the mark of a removal stays until a person forces a new cluster", async () => {
     const host = new TestHost(founds);
-    await (await host.recover())?.removalMark.leave([2n]);
+    await (await host.recover())?.removalMarker.recordRemoval([2n]);
     for (const isForced of [false, true]) {
-      const { removalMark } = must(await host.recover(Infinity, isForced));
-      expect(removalMark.found === undefined).toBe(isForced);
+      const { removalMarker } = must(await host.recover(Infinity, isForced));
+      expect(removalMarker.pastRemoval === undefined).toBe(isForced);
     }
-    expect((await host.recover())?.removalMark.found).toBeUndefined();
+    expect((await host.recover())?.removalMarker.pastRemoval).toBeUndefined();
   });
 
   test("a log without content is refused with what to do", async () => {

@@ -10,7 +10,7 @@ const ADDRESSES: Readonly<Record<string, string>> = {
   "::1": "::1",
 };
 
-async function addressOf(host: string): Promise<string> {
+async function resolveHost(host: string): Promise<string> {
   const address = ADDRESSES[host];
   if (address === undefined) throw new Error(`getaddrinfo ENOTFOUND ${host}`);
   return address;
@@ -42,7 +42,7 @@ test.each([
   ["http://vm:1,http://six:2", "http://[::1]:1,http://127.0.0.1:2", false],
   ["unix://vm:1", "unix://127.0.0.1:1", false],
 ])("%s and %s lead to the same places: %s", async (a, b, isSame) => {
-  const sameUrls = sameUrlsByAddress({ addressOf, clock: new ManualClock(), logger });
+  const sameUrls = sameUrlsByAddress({ resolveHost, clock: new ManualClock(), logger });
   expect(await sameUrls(a.split(","), b.split(","))).toBe(isSame);
 });
 
@@ -51,19 +51,19 @@ test("a name without an address is asked for again, until it has one", async () 
   let asked = 0;
   const late = async (host: string): Promise<string> => {
     asked += 1;
-    return addressOf(asked < 4 ? "nobody" : host);
+    return resolveHost(asked < 4 ? "nobody" : host);
   };
-  const isSame = sameUrlsByAddress({ addressOf: late, clock, logger })(["http://vm:1"], ["http://localhost:1"]);
+  const isSame = sameUrlsByAddress({ resolveHost: late, clock, logger })(["http://vm:1"], ["http://localhost:1"]);
   await pass(clock, 3);
   expect(await isSame).toBe(true);
 });
 
 test.each([
-  ["has no address", addressOf],
+  ["has no address", resolveHost],
   ["is never answered for", () => new Promise<string>(() => {})],
 ])("a name that %s is like no other after 30 s, and nobody waits longer", async (_what, ask) => {
   const clock = new ManualClock();
-  const sameUrls = sameUrlsByAddress({ addressOf: ask, clock, logger });
+  const sameUrls = sameUrlsByAddress({ resolveHost: ask, clock, logger });
   const answers: boolean[] = [];
   void sameUrls(["http://nobody:1"], ["http://localhost:1"]).then((isSame) => answers.push(isSame));
   await pass(clock, 29);

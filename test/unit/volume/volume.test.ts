@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { refusalOfPermit } from "../../../server/volume/permit-refusal.ts";
-import { judgeVolume, type VolumeContents } from "../../../server/volume/volume.ts";
+import { validatePermit } from "../../../server/volume/permit-refusal.ts";
+import { decideVolumeAction, type VolumeContents } from "../../../server/volume/volume.ts";
 import {
   ADOPT,
   DATA,
@@ -61,12 +61,12 @@ describe.each(volumes)("a volume with owner file $owner, data $data, restored ma
   const line = lineOf(volume);
 
   test(`becomes ${line.becomes}`, () => {
-    const verdict = judgeVolume(TAKER, contents);
+    const verdict = decideVolumeAction(TAKER, contents);
     expect(verdict.kind === "wait" ? verdict.volume : verdict.kind).toBe(line.becomes);
   });
 
   test.each(Object.entries(line.permits))("answers a %s permit with %s", (name, code) => {
-    const refusal = refusalOfPermit(PERMITS[name]!, TAKER, contents, NOW_MS);
+    const refusal = validatePermit(PERMITS[name]!, TAKER, contents, NOW_MS);
     const sentence = SENTENCES[code];
     if (sentence === undefined) expect(refusal).toBeUndefined();
     else expect(refusal).toContain(sentence);
@@ -75,11 +75,11 @@ describe.each(volumes)("a volume with owner file $owner, data $data, restored ma
 
 test.each(DATA)("the permit that started a member is used up, with data %s", (data) => {
   const contents = { owner: OWNERS["started"]!, data, restored: MARKERS["none"]! };
-  expect(refusalOfPermit(USED, TAKER, contents, NOW_MS)).toContain("the permit has been used");
+  expect(validatePermit(USED, TAKER, contents, NOW_MS)).toContain("the permit has been used");
 });
 
 function message(owner: string): string {
-  const verdict = judgeVolume(TAKER, { owner: OWNERS[owner]!, data: "none", restored: MARKERS["none"]! });
+  const verdict = decideVolumeAction(TAKER, { owner: OWNERS[owner]!, data: "none", restored: MARKERS["none"]! });
   return verdict.kind === "wait" ? verdict.message : verdict.kind;
 }
 
@@ -110,7 +110,7 @@ test.each([
   ["that founds a cluster of two", { ...NEW, initialCluster: [own, other] }, "is for one member"],
   ["that joins nobody", { ...JOIN, initialCluster: [own] }, "must list the running members in initialCluster"],
 ])("a permit %s is refused on any volume", (_, permit, sentence) => {
-  expect(refusalOfPermit(permit, TAKER, EMPTY, NOW_MS)).toContain(sentence);
+  expect(validatePermit(permit, TAKER, EMPTY, NOW_MS)).toContain(sentence);
 });
 
 test.each([
@@ -127,7 +127,7 @@ test.each([
   ["of another cluster", { ...ADOPT, etcdClusterId: 0xdn }, "but the permit is for member a of cluster d"],
 ])("a member that was left behind is not taken for that %s", (_, permit, sentence) => {
   const contents = { owner: OWNERS["left-behind"]!, data: "whole", restored: MARKERS["none"]! } as const;
-  expect(refusalOfPermit(permit, TAKER, contents, NOW_MS)).toContain(sentence);
+  expect(validatePermit(permit, TAKER, contents, NOW_MS)).toContain(sentence);
 });
 
 test.each([
@@ -137,7 +137,7 @@ test.each([
   [-15 * 60 - 1, false],
   [15 * 60 + 1, false],
 ])("a permit that is %d s old counts: %s", (ageSeconds, counts) => {
-  const refusal = refusalOfPermit(NEW, TAKER, EMPTY, NOW_MS + 1000 * ageSeconds);
+  const refusal = validatePermit(NEW, TAKER, EMPTY, NOW_MS + 1000 * ageSeconds);
   if (counts) expect(refusal).toBeUndefined();
   else expect(refusal).toContain("the permit was issued at 2026-01-01T00:00:00Z, but the time here is");
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { healthService } from "../../../../server/api/admin/health-service.ts";
-import { Serving } from "../../../../server/api/admin/serving.ts";
+import { ServingState } from "../../../../server/api/admin/serving.ts";
 import {
   HealthCheckResponse_ServingStatus as ServingStatus,
   type HealthCheckRequest,
@@ -30,12 +30,12 @@ function settle(): Promise<void> {
 }
 
 test("who watches is told how it is, and of every change, until it leaves", async () => {
-  const serving = new Serving();
+  const serving = new ServingState();
   const { call, heard, leave } = listener("");
   const watching = healthService(serving).watch(call);
   await settle();
   expect(heard).toEqual([ServingStatus.SERVING]);
-  await serving.awayDuring(async () => {
+  await serving.suspendDuring(async () => {
     await settle();
     expect(heard).toEqual([ServingStatus.SERVING, ServingStatus.NOT_SERVING]);
     expect(healthService(serving).check(request(""), call)).toMatchObject({ status: ServingStatus.NOT_SERVING });
@@ -43,22 +43,22 @@ test("who watches is told how it is, and of every change, until it leaves", asyn
   expect(heard.at(-1)).toBe(ServingStatus.SERVING);
   leave();
   await watching;
-  await serving.awayDuring(() => Promise.resolve());
+  await serving.suspendDuring(() => Promise.resolve());
   expect(heard).toHaveLength(3);
 });
 
 test("a task that fails brings the clients back", async () => {
-  const serving = new Serving();
-  await expect(serving.awayDuring(() => Promise.reject(new Error("no")))).rejects.toThrow("no");
+  const serving = new ServingState();
+  await expect(serving.suspendDuring(() => Promise.reject(new Error("no")))).rejects.toThrow("no");
   expect(serving.isServing).toBe(true);
 });
 
 test("a service that nobody knows is said to be unknown, and refused where one asks once", async () => {
   const { call, heard, leave } = listener("other");
-  const watching = healthService(new Serving()).watch(call);
+  const watching = healthService(new ServingState()).watch(call);
   await settle();
   expect(heard).toEqual([ServingStatus.SERVICE_UNKNOWN]);
   leave();
   await watching;
-  expect(() => healthService(new Serving()).check(request("other"), call)).toThrow("unknown service");
+  expect(() => healthService(new ServingState()).check(request("other"), call)).toThrow("unknown service");
 });

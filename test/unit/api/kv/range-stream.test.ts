@@ -9,7 +9,7 @@ import {
   RangeRequestSchema,
   type RangeStreamResponse,
 } from "../../../../server/proto/gen/rpc_pb.js";
-import { NodeTallies } from "../../../../server/replica/node-tallies.ts";
+import { NodeStats } from "../../../../server/replica/node-tallies.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
@@ -29,10 +29,10 @@ function filledMachine(): TestMachine {
 function nodeOf(m: TestMachine, clock: ManualClock, pins: Pins): Node {
   const holdReads = () => ({
     release: pins.pin(),
-    isInTheWay: () => pins.isAwaited,
+    isBlockingOthers: () => pins.isAwaited,
     run: async <T>(work: Fetching<T>) => m.run(work),
   });
-  const parts = { machine: m.machine, clock, tallies: new NodeTallies(), holdReads, makeRoom: () => undefined };
+  const parts = { machine: m.machine, clock, stats: new NodeStats(), holdReads, reserveMemory: () => undefined };
   return { ...parts, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
 }
 
@@ -97,7 +97,7 @@ test("a slow reader may take longer than five minutes while no compaction waits"
 test("a slow reader keeps a compaction waiting for five minutes, and no longer", async () => {
   const stream = openStream();
   await stream.wait(0);
-  const compaction = stream.pins.earlierReleased();
+  const compaction = stream.pins.waitForExistingPins();
   expect(await stream.readAll(29_000)).toBe("compacted");
   // The eleventh message is taken after 319 s.
   expect(stream.keys).toEqual(KEYS.slice(0, 22));

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkOverlaps } from "../../../../server/api/kv/txn-overlaps.ts";
-import { atOnce } from "../../../../server/base/slices.ts";
+import { runToCompletion } from "../../../../server/base/slices.ts";
 import { RequestOpSchema, type RequestOp } from "../../../../server/proto/gen/rpc_pb.js";
 import { bytes, text } from "../../../support/test-machine.ts";
 
@@ -70,7 +70,7 @@ describe("operations that write a key twice", () => {
   test("are refused exactly where etcd's own way refuses them", () => {
     fc.assert(
       fc.property(operations, (list) => {
-        const found = outcome(() => atOnce(checkOverlaps(list.map(operationOf))));
+        const found = outcome(() => runToCompletion(checkOverlaps(list.map(operationOf))));
         expect(found).toBe(outcome(() => void naive(list)));
       }),
       { numRuns: 5000 },
@@ -87,6 +87,6 @@ describe("operations that write a key twice", () => {
     for (const _ of checkOverlaps(nested)) slices++;
     expect(slices).toBeGreaterThan(100);
     const last = { put: text(bytes("k000000")) };
-    expect(() => atOnce(checkOverlaps([...nested, operationOf(last)]))).toThrow("duplicate-key");
+    expect(() => runToCompletion(checkOverlaps([...nested, operationOf(last)]))).toThrow("duplicate-key");
   });
 });

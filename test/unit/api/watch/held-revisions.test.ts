@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { HeldRevisions } from "../../../../server/api/watch/held-revisions.ts";
 import type { CallMemory } from "../../../../server/memory/call-memory.ts";
 import { rowKey } from "../../../../server/backend/revision.ts";
-import { atOnce } from "../../../../server/base/slices.ts";
+import { runToCompletion } from "../../../../server/base/slices.ts";
 import { HistoryEvents } from "../../../../server/mvcc/history-events.ts";
 import { encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
@@ -43,7 +43,9 @@ function readByRanges(keys: number, ranges: number) {
     () => leftOut++,
   );
   const record = encodeTombstone(bytes("key"));
-  atOnce(history.take(Array.from({ length: keys }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record])));
+  runToCompletion(
+    history.addRows(Array.from({ length: keys }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record])),
+  );
   history.finish();
   return { lists, leftOut };
 }

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { encodedResponse, watchEncoder } from "../../../../server/api/watch/watch-encoding.ts";
-import { eventOf } from "../../../../server/mvcc/events.ts";
+import { encodeLargeResponse, watchEncoder } from "../../../../server/api/watch/watch-encoding.ts";
+import { toWatchEvent } from "../../../../server/mvcc/events.ts";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
@@ -18,7 +18,7 @@ test("a large response is encoded with pauses, its events once for all watchers,
   const version = { main: 3, sub: 0, isTombstone: false, createRevision: 2, version: 1, rowBytes: 0 };
   const events = Array.from({ length: 4500 }, (_, i) => {
     const name = `k${String(i)}`;
-    return eventOf({ name, key: bytes(name), value: bytes("v"), lease: 0n, version });
+    return toWatchEvent({ name, key: bytes(name), value: bytes("v"), lease: 0n, version });
   });
   for (const [watchId, pausesAfter] of [
     [5n, 5],
@@ -26,7 +26,7 @@ test("a large response is encoded with pauses, its events once for all watchers,
   ] as const) {
     const response = create(WatchResponseSchema, { watchId, header: { revision: 3n } });
     response.events = events;
-    const encoded = watchEncoder(await encodedResponse(node, response));
+    const encoded = watchEncoder(await encodeLargeResponse(node, response));
     expect(Buffer.from(encoded).equals(toBinary(WatchResponseSchema, response))).toBe(true);
     expect(pauses).toBe(pausesAfter);
   }

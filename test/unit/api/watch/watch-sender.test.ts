@@ -18,7 +18,7 @@ test("events count while they wait for room, shared ones once, and their streams
     const call = { consumer: { memory: new CallAccount(memory, account) }, send: () => true };
     const sender = new WatchSender({ node: {} as never, call: call as never, fragmentBytes: Infinity });
     const sending = sender.send(response, 1000, undefined);
-    expect(sender.hasRoom).toBe(false);
+    expect(sender.hasMemoryBudget).toBe(false);
     await sending;
   });
   expect(memory.ledger.heldBytes).toBe(101_200);

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { WatchStream } from "../../../../server/api/watch/watch-stream.ts";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
 import { Fifo } from "../../../../server/base/fifo.ts";
-import { NodeTallies } from "../../../../server/replica/node-tallies.ts";
+import { NodeStats } from "../../../../server/replica/node-tallies.ts";
 import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import type { WatchSink } from "../../../../server/replica/store/watchers.ts";
@@ -38,13 +38,13 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const memory = {
     keep: (more: number) => void (state.keptBytes += more),
     setBacklog: (all: number) => void (state.heldBytes = all),
-    hasRoom: () => true,
+    hasBudget: () => true,
     reserve: () => undefined,
   };
-  const tallies = new NodeTallies();
+  const stats = new NodeStats();
   const node = {
     clock: new ManualClock(),
-    tallies,
+    stats,
     machine: {
       compatibility: COMPATIBILITIES["3.7"],
       mvcc: {
@@ -52,7 +52,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
         revisionAt: () => ({ main: 1, sub: 0, rowBytes: BEFORE.length }),
         peek: () => BEFORE,
         record: () => BEFORE,
-        noteLookups: () => undefined,
+        countLookups: () => undefined,
       },
     },
     read: (work: Generator<unknown, unknown, undefined>) => {
@@ -93,8 +93,8 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     sinks,
     sent,
     state,
-    tallies: tallies.watches,
-    sending: tallies.watchSending,
+    tallies: stats.watches,
+    sending: stats.watchSending,
     read: reading.resolve,
   };
 }

@@ -2,12 +2,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { measuredDisk } from "../../../../server/host/disk/measured-disk.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import { NodeTallies } from "../../../../server/replica/node-tallies.ts";
+import { NodeStats } from "../../../../server/replica/node-tallies.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 test("writes and syncs of the log's segments are measured, other files are not", async () => {
   const folder = tempFolder();
-  const { log: measures } = new NodeTallies();
+  const { log: measures } = new NodeStats();
   const disk = measuredDisk(nodeDisk, folder, measures);
   const counts = () => [measures.walWriteSeconds.count, measures.walSyncSeconds.count, measures.walBytes];
   for (const [name, expected] of [

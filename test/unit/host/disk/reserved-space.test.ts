@@ -3,7 +3,12 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import { noRoom, RESERVED_BYTES, diskWithReserve, ReservedSpace } from "../../../../server/host/disk/reserved-space.ts";
+import {
+  noSpaceError,
+  RESERVED_BYTES,
+  diskWithReserve,
+  ReservedSpace,
+} from "../../../../server/host/disk/reserved-space.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
@@ -20,7 +25,7 @@ function fullWhile(isFull: (path: string) => boolean): Disk {
       const write = file.write.bind(file);
       return Object.assign(file, {
         write: (buffers: readonly Uint8Array[], position: number) =>
-          isFull(path) ? Promise.reject(new DiskError("write", path, noRoom())) : write(buffers, position),
+          isFull(path) ? Promise.reject(new DiskError("write", path, noSpaceError())) : write(buffers, position),
       });
     },
   };
@@ -30,7 +35,7 @@ test("the log takes the room that was kept for it once the disk is full, and fai
   const folder = tempFolder();
   const path = join(folder, "spare");
   const spare = new ReservedSpace(nodeDisk, [folder], logger);
-  expect(await spare.secure()).toBe(true);
+  expect(await spare.ensureReserved()).toBe(true);
   expect(statSync(path).size).toBe(RESERVED_BYTES);
 
   const segment = await diskWithReserve(
@@ -47,14 +52,14 @@ test("the log takes the room that was kept for it once the disk is full, and fai
   ).open(join(folder, "1.wal"), "create");
   await expect(last.write([new Uint8Array(100)], 0)).rejects.toMatchObject({ isFull: true });
   await last.close();
-  expect(await spare.secure(), "it is held again once there is room").toBe(true);
+  expect(await spare.ensureReserved(), "it is held again once there is room").toBe(true);
 });
 
 test("a disk that fills up while the room is taken gets back what was taken; another volume's room can still be released", async () => {
   const [roomy, full] = [join(tempFolder(), "spare"), join(tempFolder(), "spare")];
   const disk = fullWhile((path) => path === full && statSync(path).size > 0);
   const spare = new ReservedSpace(disk, [dirname(roomy), dirname(full)], logger);
-  expect(await spare.secure()).toBe(false);
+  expect(await spare.ensureReserved()).toBe(false);
   expect([existsSync(roomy), existsSync(full)]).toEqual([true, false]);
   await spare.release();
   expect(existsSync(roomy)).toBe(false);
@@ -64,7 +69,7 @@ test("the log goes on when the store has met the full disk a moment before it, a
   const folder = tempFolder();
   const slow: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
   const spare = new ReservedSpace(slow, [folder], logger);
-  await spare.secure();
+  await spare.ensureReserved();
   const disk = fullWhile(() => existsSync(join(folder, "spare")));
   const segment = await diskWithReserve(disk, spare).open(join(folder, "0.wal"), "create");
   await Promise.all([spare.release(), segment.write([new Uint8Array(100)], 0)]);

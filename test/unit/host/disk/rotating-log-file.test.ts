@@ -2,7 +2,7 @@ import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writ
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import { putAside } from "../../../../server/host/disk/log-backups.ts";
+import { rotateLogFile } from "../../../../server/host/disk/log-backups.ts";
 import { RotatingLogFile } from "../../../../server/host/disk/rotating-log-file.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
@@ -66,12 +66,12 @@ test("a line larger than a file may be is written whole", () => {
 });
 
 /** Puts a file aside at each of these times. */
-function rotateAt(times: readonly string[], rules: Parameters<typeof putAside>[1]): string {
+function rotateAt(times: readonly string[], rules: Parameters<typeof rotateLogFile>[1]): string {
   const folder = tempFolder();
   writeFileSync(join(folder, "other-2026-01-01T00-00-00.000.log"), "of somebody else");
   for (const time of times) {
     writeFileSync(join(folder, "etcd.log"), `${time}\n`);
-    putAside(join(folder, "etcd.log"), rules, new Date(time));
+    rotateLogFile(join(folder, "etcd.log"), rules, new Date(time));
   }
   return folder;
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { KEY_PREFIX } from "../../../../server/backend/buckets.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
-import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
 import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../../server/backend/store.ts";
 import type { LeveldownScan } from "../../../../server/host/leveldb/leveldown-scan.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
@@ -103,7 +103,7 @@ test("a scan is cut once it would have to keep more than 128 MiB", async () => {
   const value = new Uint8Array(1024 * 1024);
   for (let at = 0; at < 128; at++) scan.history.keep(String(at), value);
   await store.write([{ key: Buffer.from("a"), value }], UNSYNCED);
-  await expect(scan.next(1)).rejects.toThrow(ScanCutError);
+  await expect(scan.next(1)).rejects.toThrow(ScanAbortedError);
   expect(scan.history.bytes).toBe(0);
   await store.close();
 });

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import type { Store, StoreRange, StoreRow } from "../../../../server/backend/store.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { compareBytes } from "../../../../server/base/bytes.ts";
-import { settle } from "../../../../server/host/leveldb/leveldown-database.ts";
+import { callLeveldown } from "../../../../server/host/leveldb/leveldown-database.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
@@ -144,7 +144,7 @@ test.each([
   ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "free up disk space"],
   ["IO error: /d/000005.ldb: Input/output error", undefined, "Input/output error"],
 ])("LevelDB's words for %s get the system's short name", async (words, code, said) => {
-  const failed = settle("write", "/d", (done) => {
+  const failed = callLeveldown("write", "/d", (done) => {
     done(new Error(words));
   });
   await expect(failed).rejects.toMatchObject({ code, path: "/d" });
@@ -196,8 +196,8 @@ describe("a database that was damaged", () => {
 
 async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Store> {
   const folder = join(tempFolder(), "db");
-  const spare = { secure: () => Promise.resolve(true), release: () => Promise.resolve(), hold: () => {} };
-  const store = await openLeveldownStore(folder, { spare: spare as never, onUnreadable });
+  const spare = { ensureReserved: () => Promise.resolve(true), release: () => Promise.resolve(), reserve: () => {} };
+  const store = await openLeveldownStore(folder, { reservedSpace: spare as never, onUnreadable });
   await store.write([put("a", "1"), put("b", "2")], { sync: true });
   return store;
 }

@@ -1,14 +1,15 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { callerRefusal, type NameService } from "../../../../server/host/x509/caller-address.ts";
+import { verifyCallerAddress, type NameService } from "../../../../server/host/x509/caller-address.ts";
 import { readCertificate } from "../../../../server/host/x509/certificate.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 const names: NameService = {
-  namesOf: async (address) => (address === "10.0.0.9" ? ["nine.example.com."] : Promise.reject(new Error("NXDOMAIN"))),
-  addressesOf: async (name) => {
+  reverseLookup: async (address) =>
+    address === "10.0.0.9" ? ["nine.example.com."] : Promise.reject(new Error("NXDOMAIN")),
+  lookupAddresses: async (name) => {
     if (name === "slow.example.com") return new Promise(() => {});
     return name === "seven.example.com" ? ["10.0.0.7"] : Promise.reject(new Error("NXDOMAIN"));
   },
@@ -32,7 +33,7 @@ test.each([
 ])("a certificate with %s, shown from an address", async (_what, hosts, address, refusal) => {
   const authority = await TestAuthority.make(tempFolder(), "good");
   const { certFile } = await authority.issue("caller", hosts);
-  expect(await callerRefusal(readCertificate(new X509Certificate(readFileSync(certFile))).names, address, names)).toBe(
-    refusal,
-  );
+  expect(
+    await verifyCallerAddress(readCertificate(new X509Certificate(readFileSync(certFile))).names, address, names),
+  ).toBe(refusal);
 });

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
 import {
   CHAIN_CHECKS,
-  chainRefusal,
+  verifyChain,
   CLIENT,
   SERVER,
   type ChainChecks,
@@ -21,8 +21,8 @@ async function refusals(one: CertificateCase, checks?: ChainChecks) {
   const shown = [chain.own, ...chain.sent].map(read);
   const rules = { trusted: chain.trusted.map(read), nowMs: Date.now(), ...(checks && { checks }) };
   return {
-    asClient: chainRefusal(shown, { ...rules, purpose: CLIENT }),
-    asServer: chainRefusal(shown, { ...rules, purpose: SERVER }),
+    asClient: verifyChain(shown, { ...rules, purpose: CLIENT }),
+    asServer: verifyChain(shown, { ...rules, purpose: SERVER }),
   };
 }
 
@@ -35,7 +35,7 @@ test.each(CERTIFICATE_CASES)("$name", async (one) => {
 });
 
 const checks = Object.entries(CHAIN_CHECKS).flatMap(([when, all]) =>
-  Object.keys(all as ChainChecks["place"]).map((name) => ({ when: when as keyof ChainChecks, name })),
+  Object.keys(all as ChainChecks["perCertificate"]).map((name) => ({ when: when as keyof ChainChecks, name })),
 );
 
 test.each(checks)("without the check of $name somebody gets in who should not", async ({ when, name }) => {

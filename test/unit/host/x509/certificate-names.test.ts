@@ -1,7 +1,11 @@
 import { isIP } from "node:net";
 import { expect, test } from "vitest";
-import { hostRefusal, namesIn, type CertificateNames } from "../../../../server/host/x509/certificate-names.ts";
-import { constraintRefusal } from "../../../../server/host/x509/name-constraints.ts";
+import {
+  verifyHostname,
+  parseAlternativeNames,
+  type CertificateNames,
+} from "../../../../server/host/x509/certificate-names.ts";
+import { checkNameConstraints } from "../../../../server/host/x509/name-constraints.ts";
 
 const names = (given: Partial<CertificateNames>): CertificateNames => ({
   hosts: [],
@@ -25,7 +29,7 @@ test.each([
   ["fe80::1%eth0", ["one.example.com"], false],
   ["one.example.com", [], false],
 ])("%s is called, %j stand in the certificate", (host, hosts, isGood) => {
-  expect(hostRefusal(names({ hosts }), host) === undefined).toBe(isGood);
+  expect(verifyHostname(names({ hosts }), host) === undefined).toBe(isGood);
 });
 
 test.each([
@@ -37,11 +41,11 @@ test.each([
   ["::2", loopback, false],
 ])("the address %s is called, %j stands in the certificate", (host, address, isGood) => {
   expect(isIP(host)).not.toBe(0);
-  expect(hostRefusal(names({ addresses: [address] }), host) === undefined).toBe(isGood);
+  expect(verifyHostname(names({ addresses: [address] }), host) === undefined).toBe(isGood);
 });
 
 test("an address of a length that there is not makes the certificate unreadable", () => {
-  expect(() => namesIn(Uint8Array.of(0x30, 5, 0x87, 3, 1, 2, 3))).toThrow("IP address of length 3");
+  expect(() => parseAlternativeNames(Uint8Array.of(0x30, 5, 0x87, 3, 1, 2, 3))).toThrow("IP address of length 3");
 });
 
 const [inside, outside] = [undefined, expect.any(String)] as const;
@@ -74,6 +78,8 @@ test.each<[string, Partial<CertificateNames>, Partial<CertificateNames>, unknown
   ["an identity without a host", { uris: ["example.org"] }, { uris: ["urn:uuid:1"] }, outside, outside],
 ])("%s: permitted or excluded", (_what, constraint, given, ifPermitted, ifExcluded) => {
   const [some, none] = [names(constraint), names({})];
-  expect(constraintRefusal({ permitted: some, excluded: none, isComplete: true }, names(given))).toEqual(ifPermitted);
-  expect(constraintRefusal({ permitted: none, excluded: some, isComplete: true }, names(given))).toEqual(ifExcluded);
+  expect(checkNameConstraints({ permitted: some, excluded: none, isComplete: true }, names(given))).toEqual(
+    ifPermitted,
+  );
+  expect(checkNameConstraints({ permitted: none, excluded: some, isComplete: true }, names(given))).toEqual(ifExcluded);
 });

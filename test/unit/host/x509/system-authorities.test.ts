@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { systemAuthorities } from "../../../../server/host/x509/system-authorities.ts";
+import { readSystemCAs } from "../../../../server/host/x509/system-authorities.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
@@ -23,10 +23,10 @@ async function world() {
 test("the system's store is the file and the folders that the environment names, each certificate once", async () => {
   const { one, two, store } = await world();
   const inFile = { SSL_CERT_FILE: one.caFile, SSL_CERT_DIR: "/nowhere" };
-  expect(systemAuthorities(inFile)).toEqual([pem(one)]);
-  expect(systemAuthorities({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: `/nowhere:${store}` })).toEqual([pem(two)]);
-  expect(systemAuthorities({ ...inFile, SSL_CERT_DIR: store })).toEqual([pem(one), pem(two)]);
-  expect(systemAuthorities({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: "/nowhere" })).toEqual([]);
+  expect(readSystemCAs(inFile)).toEqual([pem(one)]);
+  expect(readSystemCAs({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: `/nowhere:${store}` })).toEqual([pem(two)]);
+  expect(readSystemCAs({ ...inFile, SSL_CERT_DIR: store })).toEqual([pem(one), pem(two)]);
+  expect(readSystemCAs({ SSL_CERT_FILE: "/nowhere", SSL_CERT_DIR: "/nowhere" })).toEqual([]);
 });
 
 test("without a CA file whoever the system's authorities vouch for is trusted, and nobody else", async () => {

@@ -1,7 +1,11 @@
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished, describe, expect, test } from "vitest";
-import { memberAnswer, memberPeerHandler, type MemberEndpoints } from "../../../../server/main/pod/member-endpoints.ts";
+import {
+  memberEndpointHandler,
+  memberPeerHandler,
+  type MemberEndpoints,
+} from "../../../../server/main/pod/member-endpoints.ts";
 import { guardRequests } from "../../../../server/grpc/guarded-requests.ts";
 import type { PeerHandler } from "../../../../server/transport/peer-http.ts";
 import { permitJson, type Permit } from "../../../../server/volume/permit.ts";
@@ -13,7 +17,7 @@ const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty
 
 /** Serves on a port of its own; resolves with its URL. */
 async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandler): Promise<string> {
-  const answer = memberAnswer({
+  const answer = memberEndpointHandler({
     etcdVersion: "3.6.16",
     identity: () => IDENTITY,
     isSigned: () => true,

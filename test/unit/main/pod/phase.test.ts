@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { identityAnswer, type Phase } from "../../../../server/main/pod/phase.ts";
+import { identityResponse, type Phase } from "../../../../server/main/pod/phase.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import { permittedMember } from "../../../../server/volume/permitted-member.ts";
 import { hexId } from "../../../../server/base/ids.ts";
@@ -46,5 +46,5 @@ test.each<[string, Phase, object]>([
     { phase: "Running", volume: "Owned", memberId: "a", etcdClusterId: "c" },
   ],
 ])("the identity of %s", (_what, standing, rest) => {
-  expect(identityAnswer(TAKER, standing)).toEqual({ ...POD, ...rest });
+  expect(identityResponse(TAKER, standing)).toEqual({ ...POD, ...rest });
 });

@@ -9,11 +9,11 @@ import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { dataFolder } from "../../../../server/volume/data-folder.ts";
 import type { OwnerFile } from "../../../../server/volume/owner-file.ts";
 import type { Permit } from "../../../../server/volume/permit.ts";
-import { refusalOfPermit } from "../../../../server/volume/permit-refusal.ts";
+import { validatePermit } from "../../../../server/volume/permit-refusal.ts";
 import { permittedMember } from "../../../../server/volume/permitted-member.ts";
 import { replaceData } from "../../../../server/volume/replacement.ts";
 import { readVolume, writeOwnerFile } from "../../../../server/volume/volume-files.ts";
-import { judgeVolume } from "../../../../server/volume/volume.ts";
+import { decideVolumeAction } from "../../../../server/volume/volume.ts";
 import { goldenFile } from "../../../support/golden.ts";
 import { testWorld } from "../../../support/job-world.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
@@ -77,11 +77,11 @@ test("other data are made beside those of a member, which keeps its own until a 
   expect(await prepare(data)).toMatchObject(restored);
   expect(await prepare(data)).toMatchObject(restored);
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
-  expect(judgeVolume(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
-  expect(judgeVolume(takerOf(LIFE), contents)).toMatchObject({ volume: "Empty" });
-  expect(judgeVolume(takerOf("uid.other"), contents)).toMatchObject({ volume: "Foreign" });
-  expect(refusalOfPermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
-  const founds = refusalOfPermit(permitFor(LIFE, "New"), takerOf(LIFE), contents, NOW_MS);
+  expect(decideVolumeAction(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
+  expect(decideVolumeAction(takerOf(LIFE), contents)).toMatchObject({ volume: "Empty" });
+  expect(decideVolumeAction(takerOf("uid.other"), contents)).toMatchObject({ volume: "Foreign" });
+  expect(validatePermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
+  const founds = validatePermit(permitFor(LIFE, "New"), takerOf(LIFE), contents, NOW_MS);
   expect(founds).toContain("which a New permit would discard");
 });
 
@@ -115,7 +115,7 @@ test("an empty volume is filled, too: the member's disk may be what was lost", a
   const data = tempFolder();
   expect(await prepare(data)).toMatchObject({ marker: { revision: 1_000_000_014 } });
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
-  expect(refusalOfPermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
+  expect(validatePermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
 });
 
 describe("a failure leaves the volume to the member that has it", () => {
@@ -126,7 +126,7 @@ describe("a failure leaves the volume to the member that has it", () => {
     const data = await served();
     await expect(prepare(data, world, LIFE, key)).rejects.toMatchObject({ code });
     const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
-    expect(judgeVolume(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
+    expect(decideVolumeAction(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
     expect(contents.prepared).toBeUndefined();
   });
 });

@@ -10,7 +10,7 @@ import { restoreFetch } from "../../../../operator/backup/restore-fetch.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { dataFolder } from "../../../../server/volume/data-folder.ts";
-import { judgeVolume } from "../../../../server/volume/volume.ts";
+import { decideVolumeAction } from "../../../../server/volume/volume.ts";
 import { readVolume } from "../../../../server/volume/volume-files.ts";
 import type { Disk, DiskFile } from "../../../../server/ports/disk.ts";
 import { fileMethods } from "../../../../server/ports/file-methods.ts";
@@ -62,7 +62,7 @@ test("a volume that is filled waits for a Restore permit, as the member that fin
   expect(await restore()).toMatchObject({ kind: "Restored", marker: expectedMarker });
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
   expect(contents.restored).toMatchObject({ kind: "present", content: { clusterUid: "new-uid" } });
-  expect(judgeVolume(pod, contents)).toEqual({
+  expect(decideVolumeAction(pod, contents)).toEqual({
     kind: "wait",
     volume: "Empty",
     message: `the volume was restored from ${key} in volume at ${root}; waiting for a Restore permit`,

@@ -216,7 +216,7 @@ test("what cannot be a cluster's authority is refused in words", async () => {
     const { certificate, key } = await issueCertificate({
       subject: "CN=a",
       hosts: [],
-      isAuthority: true,
+      isCA: true,
       ...dates,
       ...more,
     });
@@ -305,7 +305,7 @@ test("a certificate has its issuer's name in the issuer's own bytes", async () =
   const pkcs8 = await crypto.subtle.exportKey("pkcs8", keys.privateKey);
   const issuer = { certificate: own.toString("pem"), key: PemConverter.encode(pkcs8, "PRIVATE KEY") };
   const range = { notBefore: new Date(NOW_MS), notAfter: new Date(NOW_MS + DAY_MS) };
-  const { certificate } = await issueCertificate({ subject: "CN=x", hosts: [], isAuthority: false, ...range, issuer });
+  const { certificate } = await issueCertificate({ subject: "CN=x", hosts: [], isCA: false, ...range, issuer });
   const named = new X509Certificate(certificate).issuerName.toArrayBuffer();
   expect(Buffer.from(named)).toEqual(Buffer.from(own.subjectName.toArrayBuffer()));
 });

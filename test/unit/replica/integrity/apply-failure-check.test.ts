@@ -45,7 +45,7 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "passed over" | "alone"
   ["one of three, the others differ", [["applied"], ["pending", "failed"]], "passed over"],
 ])("%s with an entry that it cannot work out", async (_, others, expected) => {
   const { subject } = failureCheck(...others);
-  const end = subject.passOver(7, new Error("a bug"));
+  const end = subject.confirmSkip(7, new Error("a bug"));
   if (expected === "alone") await expect(end).rejects.toThrow(DivergenceError);
   else await end;
 });
@@ -53,8 +53,8 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "passed over" | "alone"
 test("a member that has applied what most others could not ends, and does not start again on that data", async () => {
   const { subject, machine, failures } = failureCheck(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
-  expect(subject.answer(3)).toBe("pending");
-  expect(subject.answer(2)).toBe("applied");
+  expect(subject.reportOutcome(3)).toBe("pending");
+  expect(subject.reportOutcome(2)).toBe("applied");
   await expect.poll(() => failures).toHaveLength(1);
   expect(failures[0]).toBeInstanceOf(DivergenceError);
   expect(machine.restarted().machine.failedEntries.divergedAt).toBe(2);
@@ -63,7 +63,7 @@ test("a member that has applied what most others could not ends, and does not st
 test("a member that is asked by one that is alone with its bug goes on", async () => {
   const { subject, machine, failures } = failureCheck(["failed"], ["applied"]);
   machine.put("a", "1");
-  expect(subject.answer(1)).toBe("applied");
+  expect(subject.reportOutcome(1)).toBe("applied");
   await new Promise((resolve) => {
     setTimeout(resolve, 20);
   });

@@ -107,12 +107,12 @@ describe("before it serves, a member", () => {
     ["that is alone", []],
   ])("%s goes on", async (_, peers) => {
     const { check, asked, proposed } = setUp([[20, 5]], peers);
-    await expect(check.beforeServing()).resolves.toBeUndefined();
+    await expect(check.runInitialCheck()).resolves.toBeUndefined();
     expect([asked.length, proposed]).toEqual([peers.length, []]);
   });
 
   test("whose peer has other data refuses, and names it", async () => {
-    const refused = setUp([[20, 5]], [(r) => hash(r, 5), (r) => hash(r, 6)]).check.beforeServing();
+    const refused = setUp([[20, 5]], [(r) => hash(r, 5), (r) => hash(r, 6)]).check.runInitialCheck();
     await expect(refused).rejects.toThrow(CorruptionError);
     await expect(refused).rejects.toThrow("differs from that of 3");
   });

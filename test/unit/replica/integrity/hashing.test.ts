@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
-import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
 import type { CompactionJob } from "../../../../server/mvcc/mvcc.ts";
 import type { HashKvResult } from "../../../../server/mvcc/hash.ts";
 import { Hashing, type HashingOptions } from "../../../../server/replica/integrity/hashing.ts";
@@ -51,7 +51,7 @@ test("a hash whose scan is cut in the middle is computed again from the start", 
   let slices = 0;
   store.scan = (range) => {
     const whole = scan(range);
-    return { ...whole, next: (limit) => (++slices === 2 ? Promise.reject(new ScanCutError()) : whole.next(limit)) };
+    return { ...whole, next: (limit) => (++slices === 2 ? Promise.reject(new ScanAbortedError()) : whole.next(limit)) };
   };
   const actual: unknown[] = [await hashing.hashAt(point)];
   slices = 0;

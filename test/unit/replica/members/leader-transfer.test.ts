@@ -32,7 +32,7 @@ function setUp(kinds: readonly Kind[], leader = SELF) {
   const standings = new Map(
     kinds.map(({ match = 0, sinceMs }, position) => [
       BigInt(position + 1),
-      { match, activeSinceMs: sinceMs, isHeard: true },
+      { match, activeSinceMs: sinceMs, isSeenSincePause: true },
     ]),
   );
   const transfer = new LeaderTransfer({
@@ -41,7 +41,7 @@ function setUp(kinds: readonly Kind[], leader = SELF) {
     leadership,
     log: {
       transferLeader: (id) => void transfers.push(id),
-      standings: async () => ({ isCurrent: true, members: standings }),
+      clusterProgress: async () => ({ isCurrent: true, members: standings }),
     },
     members: () => members,
     electionTimeoutMs: 100,
@@ -59,13 +59,13 @@ test.each<[string, readonly Kind[], bigint, bigint, string]>([
   ["nobody leads whom nobody knows", [{}, {}], SELF, 9n, "bad-leader-transferee"],
 ])("%s", async (_, kinds, leader, target, fault) => {
   const { transfer, transfers } = setUp(kinds, leader);
-  await expect(transfer.to(target, 1000)).rejects.toMatchObject({ fault });
+  await expect(transfer.transferTo(target, 1000)).rejects.toMatchObject({ fault });
   expect(transfers).toEqual([]);
 });
 
 test("a transfer to oneself is done already", async () => {
   const { transfer, transfers } = setUp([{}, {}]);
-  await transfer.to(SELF, 1000);
+  await transfer.transferTo(SELF, 1000);
   expect(transfers).toEqual([]);
 });
 
@@ -73,7 +73,7 @@ test("a transfer is over when somebody leads, and has failed if that is not the 
   for (const leader of [2n, 3n]) {
     const { transfer, transfers, leadership } = setUp([{}, {}, {}]);
     let outcome: unknown = "waits";
-    void transfer.to(2n, 1000).then(
+    void transfer.transferTo(2n, 1000).then(
       () => (outcome = "moved"),
       (error: unknown) => (outcome = error),
     );
@@ -91,8 +91,8 @@ test("a transfer is over when somebody leads, and has failed if that is not the 
 
 test("a second transfer waits for the first, or until raft has given that up", async () => {
   const { transfer, transfers, leadership, clock } = setUp([{}, { sinceMs: 1 }, {}]);
-  void transfer.to(3n, 1000).catch(() => undefined);
-  const away = transfer.away(1000);
+  void transfer.transferTo(3n, 1000).catch(() => undefined);
+  const away = transfer.transferAway(1000);
   await settle();
   clock.advance(99);
   await settle();
@@ -104,8 +104,8 @@ test("a second transfer waits for the first, or until raft has given that up", a
   expect(await away).toBe(true);
 
   const fast = setUp([{}, { sinceMs: 1 }, {}]);
-  const moved = fast.transfer.to(3n, 1000);
-  const second = fast.transfer.away(1000);
+  const moved = fast.transfer.transferTo(3n, 1000);
+  const second = fast.transfer.transferAway(1000);
   await settle();
   fast.leadership.update(3n, false, 0);
   await moved;
@@ -115,7 +115,7 @@ test("a second transfer waits for the first, or until raft has given that up", a
 
 test("a transfer that takes too long is told so, and a late one changes nothing", async () => {
   const { transfer, leadership, clock } = setUp([{}, {}]);
-  const moved = transfer.to(2n, 1000);
+  const moved = transfer.transferTo(2n, 1000);
   await settle();
   clock.advance(999);
   await settle();
@@ -133,7 +133,7 @@ test("before a shutdown the voter that has been connected longest leads on", asy
     { sinceMs: 2, isLeaving: true as const },
   ];
   const { transfer, transfers, leadership } = setUp(kinds);
-  const away = transfer.away(1000);
+  const away = transfer.transferAway(1000);
   await settle();
   expect(transfers).toEqual([3n]);
   leadership.update(3n, false, 0);
@@ -145,14 +145,14 @@ test.each<[string, readonly Kind[], bigint]>([
   ["this member does not lead", [{}, { sinceMs: 1 }], 2n],
 ])("before a shutdown nothing moves when %s", async (_, kinds, leader) => {
   const { transfer, transfers } = setUp(kinds, leader);
-  expect(await transfer.away(1000)).toBe(false);
+  expect(await transfer.transferAway(1000)).toBe(false);
   expect(transfers).toEqual([]);
 });
 
 test("a leader that is to go is relieved by this follower, which waits for it only so long", async () => {
   const { transfer, transfers, clock } = setUp([{}, {}], 2n);
   let isOver = false;
-  const moved = transfer.from(2n, 100).then(() => {
+  const moved = transfer.transferFrom(2n, 100).then(() => {
     isOver = true;
   });
   expect(transfers).toEqual([SELF]);
@@ -167,9 +167,9 @@ test("a leader that is to go is relieved by this follower, which waits for it on
 
 test("a learner relieves nobody, and who does not lead need not be relieved", async () => {
   const learner = setUp([{ isLearner: true }, {}], 2n);
-  await learner.transfer.from(2n, 100);
+  await learner.transfer.transferFrom(2n, 100);
   expect(learner.transfers).toEqual([]);
   const other = setUp([{}, {}, {}], 2n);
-  await other.transfer.from(3n, 100);
+  await other.transfer.transferFrom(3n, 100);
   expect(other.transfers).toEqual([]);
 });

@@ -3,8 +3,8 @@ import { MemoryStore } from "../../../support/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { Leadership } from "../../../../server/replica/leadership.ts";
 import { MemberChanges, type MemberChangesOptions } from "../../../../server/replica/members/member-changes.ts";
-import { MEMBER_ITSELF } from "../../../../server/replica/proposals.ts";
-import type { MemberStanding, Standings } from "../../../../server/ports/log.ts";
+import { INTERNAL_CONTEXT } from "../../../../server/replica/proposals.ts";
+import type { MemberProgress, ClusterProgress } from "../../../../server/ports/log.ts";
 import { ConfChangeType } from "../../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
@@ -38,18 +38,18 @@ function changesWith(
     if (kind === "down" || kind === "unstarted") return undefined;
     return clock.nowMs - (kind === "fresh" ? 1000 : 60_000);
   };
-  const standingOf = (id: bigint): MemberStanding => ({
+  const standingOf = (id: bigint): MemberProgress => ({
     match: match[Number(id) - 1] ?? 0,
     activeSinceMs: activeSinceMs(id),
-    isHeard: true,
+    isSeenSincePause: true,
   });
   const wholeLog: ChangesLog = {
-    standings: async () => ({
+    clusterProgress: async () => ({
       isCurrent: true,
       members: new Map(kinds.map((_, position) => [BigInt(position + 1), standingOf(BigInt(position + 1))])),
     }),
     proposeConfChange: () => Promise.reject(new Error("proposed")),
-    takeBackProposals: () => undefined,
+    withdrawProposals: () => undefined,
     ...log,
   };
   const leadership = new Leadership();
@@ -79,17 +79,17 @@ describe("a change that nobody waits for any more is never begun", () => {
   test("when there is no way to a leader until its time is over", async () => {
     const clock = new ManualClock();
     let canPropose = false;
-    const takeBackProposals = vi.fn();
-    const log = { takeBackProposals, proposeConfChange: takenIf(() => canPropose) };
+    const withdrawProposals = vi.fn();
+    const log = { withdrawProposals, proposeConfChange: takenIf(() => canPropose) };
     const changes = changesWith(["healthy"], [], { clock, log });
-    const failed = expect(changes.add(["http://new:2380"], false, MEMBER_ITSELF)).rejects.toThrow("timeout");
+    const failed = expect(changes.add(["http://new:2380"], false, INTERNAL_CONTEXT)).rejects.toThrow("timeout");
     await settle();
     clock.advance(1000);
     canPropose = true;
     clock.advance(100);
     // The log's stand-in would say that it was proposed.
     await failed;
-    expect(takeBackProposals).toHaveBeenCalled();
+    expect(withdrawProposals).toHaveBeenCalled();
   });
 
   test("when its caller hangs up", async () => {
@@ -118,7 +118,7 @@ describe("with the strict reconfiguration check, as etcd", () => {
     ["a fourth may not come while one of three is down", ["healthy", "healthy", "down"], "unhealthy"],
     ["learners do not count", ["healthy", "healthy", "learner"], "proposed"],
   ])("voters: %s", async (_, kinds, expected) => {
-    await expect(changesWith(kinds).add(["http://new:2380"], false, MEMBER_ITSELF)).rejects.toThrow(expected);
+    await expect(changesWith(kinds).add(["http://new:2380"], false, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });
 
   // etcd: mayRemoveMember, IsReadyToRemoveVotingMember.
@@ -131,7 +131,7 @@ describe("with the strict reconfiguration check, as etcd", () => {
     ["one that never started may go", ["healthy", "unstarted"], 2n, "proposed"],
     ["a learner may always go", ["healthy", "down", "learner"], 3n, "proposed"],
   ])("removal: %s", async (_, kinds, id, expected) => {
-    await expect(changesWith(kinds).remove(id, MEMBER_ITSELF)).rejects.toThrow(expected);
+    await expect(changesWith(kinds).remove(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });
 
   test.each<[string, boolean, string]>([
@@ -139,20 +139,20 @@ describe("with the strict reconfiguration check, as etcd", () => {
     ["who says nothing is not", false, "unhealthy"],
   ])("after a standstill nobody is trusted before it is heard: %s", async (_, isBack, expected) => {
     const clock = new ManualClock();
-    let isHeard = false;
-    const standings = async (): Promise<Standings> => {
-      const standing = { match: 0, activeSinceMs: clock.nowMs - 60_000, isHeard };
+    let isSeenSincePause = false;
+    const clusterProgress = async (): Promise<ClusterProgress> => {
+      const standing = { match: 0, activeSinceMs: clock.nowMs - 60_000, isSeenSincePause };
       return { isCurrent: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, standing])) };
     };
-    const changes = changesWith(["healthy", "healthy"], [], { clock, log: { standings } });
+    const changes = changesWith(["healthy", "healthy"], [], { clock, log: { clusterProgress } });
     let outcome = "waiting";
-    const asked = changes.add(["http://new:2380"], false, MEMBER_ITSELF).catch((error: unknown) => {
+    const asked = changes.add(["http://new:2380"], false, INTERNAL_CONTEXT).catch((error: unknown) => {
       outcome = (error as Error).message;
     });
     for (let looks = 0; looks < 200; looks++) {
       await settle();
       if (looks < 5) expect(outcome).toBe("waiting");
-      else isHeard = isBack;
+      else isSeenSincePause = isBack;
       clock.advance(10);
     }
     await asked;
@@ -166,6 +166,6 @@ describe("with the strict reconfiguration check, as etcd", () => {
     ["a voter is no learner", ["healthy", "healthy"], [100, 100], 2n, "member-not-learner"],
     ["nobody is promoted whom nobody knows", ["healthy"], [100], 9n, "member-not-found"],
   ])("promotion: %s", async (_, kinds, match, id, expected) => {
-    await expect(changesWith(kinds, match).promote(id, MEMBER_ITSELF)).rejects.toThrow(expected);
+    await expect(changesWith(kinds, match).promote(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
   });
 });

@@ -74,11 +74,11 @@ describe("the cluster's version", () => {
   });
 
   test("is decided as soon as a new leader is confirmed, also if it asks the others just then", async () => {
-    const pauseDetector = { isCurrent: false, look: () => undefined };
+    const pauseDetector = { isCurrent: false, check: () => undefined };
     const { monitor, leadership, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")], undefined, pauseDetector);
     leadership.update(1n, true, 0);
     pauseDetector.isCurrent = true;
-    monitor.onOffice();
+    monitor.onLeadershipConfirmed();
     expect(proposed).toEqual([]);
     await turn();
     expect(proposed).toEqual(["3.6.0"]);

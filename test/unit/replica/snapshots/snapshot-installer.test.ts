@@ -93,7 +93,7 @@ describe("a received snapshot", () => {
       folder,
       logger,
       openStore: stores.open,
-      mark: { selfId: 1n, clusterId: 2n, log: 3n },
+      mark: { selfId: 1n, clusterId: 2n, logId: 3n },
       machine: MACHINE_OPTIONS,
       workQueue: options.workQueue,
       readers: [pins],
@@ -113,7 +113,7 @@ describe("a received snapshot", () => {
   const install = () => installer.install({ data: undefined, metadata: metadata() }, replica);
 
   test("takes the place of the state, and the old store goes", async () => {
-    installer.take(index, await installer.receive(metadata(), body()));
+    installer.accept(index, await installer.receive(metadata(), body()));
     await install();
     expect(replica.machine.mvcc.keyCount).toBe(5);
     expect(replica.machine.consistentIndex).toBe(index);
@@ -129,7 +129,7 @@ describe("a received snapshot", () => {
     if (hasAlarm) leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
     await takeSnapshot();
     replica.machine.indexMemory.setCausedAlarm(true);
-    installer.take(index, await installer.receive(metadata(), body()));
+    installer.accept(index, await installer.receive(metadata(), body()));
     await install();
     expect(replica.machine.indexMemory.hasCausedAlarm).toBe(hasAlarm);
   });
@@ -139,7 +139,7 @@ describe("a received snapshot", () => {
       installer.receive(metadata(), body()),
       installer.receive(metadata(), body()),
     ]);
-    installer.take(index, first);
+    installer.accept(index, first);
     await installer.discard(second);
     await install();
     expect(replica.machine.mvcc.keyCount).toBe(5);
@@ -172,17 +172,17 @@ describe("a received snapshot", () => {
   );
 
   test("that nobody installs is discarded once its index is applied", async () => {
-    installer.take(index, await installer.receive(metadata(), body()));
-    await installer.discardOvertaken(index - 1);
+    installer.accept(index, await installer.receive(metadata(), body()));
+    await installer.discardObsolete(index - 1);
     expect(await disk.list(folder.snapshots)).toHaveLength(2);
-    await installer.discardOvertaken(index);
+    await installer.discardObsolete(index);
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
   test("leaves the old store open for reads that began before", async () => {
     const old = replica.store;
     const unpin = pins.pin();
-    installer.take(index, await installer.receive(metadata(), body()));
+    installer.accept(index, await installer.receive(metadata(), body()));
     await install();
     expect(closed).not.toContain(old);
     unpin();

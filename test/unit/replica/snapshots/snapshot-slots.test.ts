@@ -8,7 +8,7 @@ async function served(asks: Record<string, number>, givenBack: number): Promise<
   const turns: { name: string; giveBack: () => void }[] = [];
   for (const [name, count] of Object.entries(asks)) {
     const reader = { host: name.charAt(0), connection: {}, onFinished: () => {} };
-    for (let i = 0; i < count; i++) void slots.take(reader).then((giveBack) => turns.push({ name, giveBack }));
+    for (let i = 0; i < count; i++) void slots.acquire(reader).then((giveBack) => turns.push({ name, giveBack }));
   }
   await nextTurn();
   for (let i = 0; i < givenBack; i++) {
@@ -27,6 +27,6 @@ test("hosts take turns, and so do the connections of each", async () => {
 });
 
 test("a reader that has left takes no slot", async () => {
-  const taking = new SnapshotSlots().take({ host: "a", connection: {}, onFinished: (run) => run() });
+  const taking = new SnapshotSlots().acquire({ host: "a", connection: {}, onFinished: (run) => run() });
   await expect(taking).rejects.toMatchObject({ fault: "canceled" });
 });

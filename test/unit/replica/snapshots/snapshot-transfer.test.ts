@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
 import { DomainError } from "../../../../server/base/domain-error.ts";
 import {
   SnapshotTransfer,
@@ -11,7 +11,7 @@ function transferThat(take: () => Promise<never>): SnapshotTransfer {
 }
 
 test.each([
-  ["was cut while it was read", new ScanCutError()],
+  ["was cut while it was read", new ScanAbortedError()],
   ["is not wanted any more", new DomainError("canceled")],
 ])("a database that %s is not offered, and the member goes on", async (_, error) => {
   const transfer = transferThat(() => Promise.reject(error));

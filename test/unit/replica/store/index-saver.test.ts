@@ -17,7 +17,7 @@ const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext
 const LEASES = [5n, 6n];
 
 /** A member whose index is saved after so many records, over a store in memory. */
-function setUp(leastRecords: number) {
+function setUp(minRecords: number) {
   const member = new TestMachine();
   const store = new MemoryStore();
   const clock = new ManualClock();
@@ -26,7 +26,7 @@ function setUp(leastRecords: number) {
   const replica = { machine: member.machine, store, storeFolder: "", confState };
   const flusher = new StoreFlusher(replica, clock, onFailure);
   const workQueue = new WorkQueue(clock, SLICED_WORK);
-  const saver = new IndexSaver({ replica, flusher, workQueue, clock, leastRecords, onFailure, logger: silentLogger });
+  const saver = new IndexSaver({ replica, flusher, workQueue, clock, minRecords, onFailure, logger: silentLogger });
   return { member, store, clock, flusher, saver, failures };
 }
 
@@ -139,7 +139,7 @@ test("a start in the middle of a large revocation finds all keys on their lease,
   await flusher.flush();
   const finish = member.applyHalf({ leaseRevoke: { ID: 5n } });
   await savedAfterRest(setting);
-  expect((await loaded(store)).lessor.namesOf(5n)).toHaveLength(3000);
+  expect((await loaded(store)).lessor.attachedKeys(5n)).toHaveLength(3000);
   finish();
   expect(await savedAfterRest(setting)).toBeDefined();
   expect(contents(await loaded(store))).toEqual(contents(member.machine));

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
-import { MAX_READS, ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
 import type { Revision } from "../../../../server/base/ids.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
@@ -126,7 +126,7 @@ describe("watchers", () => {
     let cuts = 0;
     replica.store.scan = (range) => {
       const whole = scan(range);
-      return cuts++ === 0 ? { ...whole, next: () => Promise.reject(new ScanCutError()) } : whole;
+      return cuts++ === 0 ? { ...whole, next: () => Promise.reject(new ScanAbortedError()) } : whole;
     };
     const sink = new TestSink();
     watch(2, sink);
@@ -141,7 +141,7 @@ describe("watchers", () => {
     let cuts = 0;
     replica.store.scan = (range) => {
       const whole = scan(range);
-      return cuts++ < MAX_READS ? { ...whole, next: () => Promise.reject(new ScanCutError()) } : whole;
+      return cuts++ < MAX_SCAN_ATTEMPTS ? { ...whole, next: () => Promise.reject(new ScanAbortedError()) } : whole;
     };
     const sink = new TestSink();
     watch(2, sink);
