@@ -5,7 +5,7 @@ import { LONG_SIMULATIONS } from "./tools/suites.ts";
  * Tests of the modules that get their clock, disk and network as arguments. They leave nothing behind in their
  * process, so they share it, and each module is loaded and compiled once.
  */
-const SHARING_A_PROCESS = [
+const SHARED_PROCESS_TESTS = [
   "test/unit/{api,apply,auth,backend,base,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
   "test/unit/{proto,raft,replica,scheduling,snapshot,volume,wal}/**/*.test.ts",
   "test/unit/operator/{plan,resources,types}/**/*.test.ts",
@@ -26,14 +26,20 @@ export default defineConfig({
     maxWorkers: 2,
     projects: [
       {
-        test: { ...common, name: "shared", isolate: false, include: SHARING_A_PROCESS, exclude: [...LONG_SIMULATIONS] },
+        test: {
+          ...common,
+          name: "shared",
+          isolate: false,
+          include: SHARED_PROCESS_TESTS,
+          exclude: [...LONG_SIMULATIONS],
+        },
       },
       {
         test: {
           ...common,
           name: "isolated",
           include: ["test/{unit,simulation}/**/*.test.ts"],
-          exclude: [...LONG_SIMULATIONS, ...SHARING_A_PROCESS],
+          exclude: [...LONG_SIMULATIONS, ...SHARED_PROCESS_TESTS],
         },
       },
     ],

@@ -6,4 +6,4 @@ export type Architecture = (typeof ARCHITECTURES)[number];
 export const NODE_ARCH = { amd64: "x64", arm64: "arm64" } as const satisfies Record<Architecture, string>;
 
 /** That of this machine, if it is one of them. */
-export const ownArchitecture = ARCHITECTURES.find((each) => NODE_ARCH[each] === process.arch);
+export const hostArchitecture = ARCHITECTURES.find((architecture) => NODE_ARCH[architecture] === process.arch);

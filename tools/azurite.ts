@@ -4,22 +4,24 @@ import { join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 
 /** It must know the API version that `@azure/storage-blob` sends. */
-const AZURITE = "3.37.0";
+const AZURITE_VERSION = "3.37.0";
 
 /** The script of Azurite's Blob service. It has hundreds of packages, so it is installed in the cache on first use. */
 export function azuriteScript(): string {
-  const folder = join(cacheFolder(), `azurite-${AZURITE}`);
+  const folder = join(cacheFolder(), `azurite-${AZURITE_VERSION}`);
   if (!existsSync(folder)) {
-    console.log(`installing Azurite ${AZURITE} from npm (once, kept in ${folder}) …`);
+    console.log(`installing Azurite ${AZURITE_VERSION} from npm (once, kept in ${folder}) …`);
     mkdirSync(cacheFolder(), { recursive: true });
-    const work = mkdtempSync(`${folder}-`);
+    const tempFolder = mkdtempSync(`${folder}-`);
     try {
-      const flags = ["--prefix", work, "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
-      execFileSync("npm", ["install", ...flags, `azurite@${AZURITE}`], { stdio: ["ignore", "ignore", "inherit"] });
+      const flags = ["--prefix", tempFolder, "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
+      execFileSync("npm", ["install", ...flags, `azurite@${AZURITE_VERSION}`], {
+        stdio: ["ignore", "ignore", "inherit"],
+      });
       // Two test files may install it at the same time.
-      if (!existsSync(folder)) renameSync(work, folder);
+      if (!existsSync(folder)) renameSync(tempFolder, folder);
     } finally {
-      rmSync(work, { recursive: true, force: true });
+      rmSync(tempFolder, { recursive: true, force: true });
     }
   }
   return join(folder, "node_modules/azurite/dist/src/blob/main.js");

@@ -15,32 +15,32 @@ import { repositoryRoot } from "./repository-root.ts";
 const isForImage = process.argv.includes("--no-shell");
 const dist = join(repositoryRoot, "dist");
 /** Built beside and renamed: a build that fails leaves the last good one in place. */
-const fresh = join(repositoryRoot, "dist.new");
+const stagingFolder = join(repositoryRoot, "dist.new");
 
-rmSync(fresh, { recursive: true, force: true });
+rmSync(stagingFolder, { recursive: true, force: true });
 const flags = process.argv.includes("--no-check") ? ["--noCheck"] : [];
 execFileSync(
   join(repositoryRoot, "node_modules/.bin/tsc"),
-  ["-p", "tsconfig.build.json", "--outDir", fresh, ...flags],
+  ["-p", "tsconfig.build.json", "--outDir", stagingFolder, ...flags],
   {
     cwd: repositoryRoot,
     stdio: "inherit",
   },
 );
 // Generated code is JavaScript already, which the compiler does not copy.
-cpSync(join(repositoryRoot, "server/proto/gen"), join(fresh, "server/proto/gen"), { recursive: true });
+cpSync(join(repositoryRoot, "server/proto/gen"), join(stagingFolder, "server/proto/gen"), { recursive: true });
 if (!process.argv.includes("--no-packages")) {
   const { buildClientPackage } = await import("./client-package.ts");
-  buildClientPackage(join(fresh, "packages/client"), flags);
+  buildClientPackage(join(stagingFolder, "packages/client"), flags);
 }
-await bundle(fresh);
-if (!isForImage) await bundleTools(fresh);
-await compileAhead(join(fresh, SERVER_FOLDER)).catch((error: unknown) => {
+await bundle(stagingFolder);
+if (!isForImage) await bundleTools(stagingFolder);
+await compileAhead(join(stagingFolder, SERVER_FOLDER)).catch((error: unknown) => {
   console.warn(`going on without bytecode, so members will start more slowly: ${(error as Error).message}`);
 });
-writeLaunchers(fresh, isForImage ? directLauncher : launcher);
+writeLaunchers(stagingFolder, isForImage ? directLauncher : launcher);
 rmSync(dist, { recursive: true, force: true });
-renameSync(fresh, dist);
+renameSync(stagingFolder, dist);
 console.log(
   `built ${Object.keys(COMMANDS)
     .map((command) => join("dist/bin", command))

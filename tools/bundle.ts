@@ -57,7 +57,7 @@ const NO_SOURCE_IMPORTS: Plugin = {
 };
 
 /** V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces. */
-const SMALL_TEXT: OutputOptions = {
+const COMPACT_OUTPUT: OutputOptions = {
   comments: { legal: true, annotation: false, jsdoc: false },
   minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
 };
@@ -104,21 +104,21 @@ export async function bundle(folder: string): Promise<void> {
     const input = Object.fromEntries(
       Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)]),
     );
-    const built = await rolldown({
+    const bundler = await rolldown({
       input,
       platform: "node",
       external,
       plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, nativeChacha(folder), DECODED_DESCRIPTORS, NO_SOURCE_IMPORTS],
       logLevel: "warn",
     });
-    await built.write({
-      ...SMALL_TEXT,
+    await bundler.write({
+      ...COMPACT_OUTPUT,
       ...output,
       dir: join(folder, output.dir),
       sourcemap: true,
       chunkFileNames: "[name]-[hash].js",
     });
-    await built.close();
+    await bundler.close();
   }
   writeFileSync(join(folder, SERVER_FOLDER, "package.json"), '{ "type": "commonjs" }\n');
   for (const name of ["etcd", "kvorum"]) {
@@ -129,7 +129,7 @@ export async function bundle(folder: string): Promise<void> {
 
 /** Bundles the demo, and the programs that it and the plugin start, into `lib/tools`, because Node does not run TypeScript under node_modules. */
 export async function bundleTools(folder: string): Promise<void> {
-  const built = await rolldown({
+  const bundler = await rolldown({
     input: ["demo.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map((file) =>
       join(repositoryRoot, "tools", file),
     ),
@@ -137,6 +137,6 @@ export async function bundleTools(folder: string): Promise<void> {
     external: /^(@kubernetes\/|yaml$)/,
     logLevel: "warn",
   });
-  await built.write({ dir: join(folder, "lib/tools"), format: "esm" });
-  await built.close();
+  await bundler.write({ dir: join(folder, "lib/tools"), format: "esm" });
+  await bundler.close();
 }

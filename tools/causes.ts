@@ -1,5 +1,5 @@
 /** The messages of an error and of its causes, outermost first. */
-export function causes(error: unknown): readonly string[] {
+export function errorChainMessages(error: unknown): readonly string[] {
   if (!(error instanceof Error)) return [String(error)];
-  return [error.message, ...(error.cause === undefined ? [] : causes(error.cause))];
+  return [error.message, ...(error.cause === undefined ? [] : errorChainMessages(error.cause))];
 }

@@ -41,13 +41,13 @@ export function buildClientPackage(folder: string, flags: readonly string[] = []
   compile(folder, flags);
   // Generated code is JavaScript already, which the compiler does not copy.
   cpSync(join(SERVER, "proto/gen"), join(folder, "proto/gen"), { recursive: true });
-  for (const path of globSync("**/*.d.ts", { cwd: folder })) pointToJavaScript(join(folder, path));
+  for (const path of globSync("**/*.d.ts", { cwd: folder })) rewriteImportExtensions(join(folder, path));
   const index = Object.entries(EXPORTS).map(([module, names]) => {
-    const which = names === "all" ? "*" : `{ ${names.join(", ")} }`;
-    return { module, which, hasValues: names === "all" || names.some((name) => !name.startsWith("type ")) };
+    const clause = names === "all" ? "*" : `{ ${names.join(", ")} }`;
+    return { module, which: clause, hasValues: names === "all" || names.some((name) => !name.startsWith("type ")) };
   });
-  const lines = (only: typeof index): string =>
-    only.map(({ module, which }) => `export ${which} from "./${module}.js";\n`).join("");
+  const lines = (entries: typeof index): string =>
+    entries.map(({ module, which: clause }) => `export ${clause} from "./${module}.js";\n`).join("");
   writeFileSync(join(folder, "index.d.ts"), lines(index));
   writeFileSync(join(folder, "index.js"), lines(index.filter(({ hasValues }) => hasValues)));
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`);
@@ -79,13 +79,13 @@ function compile(folder: string, flags: readonly string[]): void {
 }
 
 /** Declarations keep the sources' names, which are not in the package. */
-function pointToJavaScript(path: string): void {
+function rewriteImportExtensions(path: string): void {
   const text = readFileSync(path, "utf8");
   writeFileSync(path, text.replaceAll(/(from |import\()"(\.[^"]*)\.ts"/g, '$1"$2.js"'));
 }
 
 function manifest(): Readonly<Record<string, unknown>> {
-  const own = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as {
+  const rootManifest = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as {
     readonly license: string;
     readonly dependencies: Readonly<Record<string, string>>;
   };
@@ -93,7 +93,7 @@ function manifest(): Readonly<Record<string, unknown>> {
     name: "@kvorum/client",
     version: KVORUM_VERSION,
     description: "A client for etcd and Kvorum: watches, leases, locks and elections that survive the end of a member",
-    license: own.license,
+    license: rootManifest.license,
     type: "module",
     main: "./index.js",
     types: "./index.d.ts",
@@ -105,7 +105,7 @@ function manifest(): Readonly<Record<string, unknown>> {
     },
     sideEffects: false,
     engines: { node: ">=22" },
-    dependencies: Object.fromEntries(DEPENDENCIES.map((name) => [name, own.dependencies[name]])),
+    dependencies: Object.fromEntries(DEPENDENCIES.map((name) => [name, rootManifest.dependencies[name]])),
     keywords: ["etcd", "kvorum", "etcd3", "client", "grpc", "lock", "election", "watch"],
   };
 }

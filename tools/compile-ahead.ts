@@ -15,7 +15,7 @@ const CLIENT_URLS = { a: "unix://localhost:3", b: "unix://localhost:4" } as cons
  * Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/v8/tune-collector` sets none.
  * It ends with a build that is interrupted.
  */
-const REHEARSAL = `
+const WARM_UP_SCRIPT = `
   require("node:v8").setFlagsFromString = globalThis.gc = () => {};
   const folder = process.argv[1];
   const program = new (require(folder + "/compiled-program.js").CompiledProgram)(folder);
@@ -36,7 +36,7 @@ const REHEARSAL = `
 export async function compileAhead(programFolder: string): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), "kvorum-build-"));
   // Without it the other one does not get ready, and says why.
-  const other = startMember("b", programFolder, cwd).on("error", () => {});
+  const peer = startMember("b", programFolder, cwd).on("error", () => {});
   try {
     for (let start = 0; start < 2; start++) {
       const member = startMember("a", programFolder, cwd);
@@ -47,7 +47,7 @@ export async function compileAhead(programFolder: string): Promise<void> {
       }
     }
   } finally {
-    await kill(other);
+    await kill(peer);
     rmSync(cwd, { recursive: true, force: true });
   }
 }
@@ -64,7 +64,7 @@ function startMember(name: keyof typeof PEER_URLS, programFolder: string, cwd: s
     "--election-timeout=200",
   ];
   // Without the environment, whose ETCD_* and NODE_OPTIONS are meant for others.
-  return spawn(process.execPath, [...NODE_FLAGS, "--eval", REHEARSAL, programFolder, ...flags], {
+  return spawn(process.execPath, [...NODE_FLAGS, "--eval", WARM_UP_SCRIPT, programFolder, ...flags], {
     cwd,
     env: {},
     stdio: ["ignore", "ignore", name === "a" ? "pipe" : "ignore", "ipc"],

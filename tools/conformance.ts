@@ -17,7 +17,7 @@ import { cacheFolder } from "./cache-folder.ts";
 import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "./etcd-binaries.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { parseSkipList, skipRegex, skipsWithoutReason, type Skipped } from "./skip-list.ts";
-import { suiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
+import { parseSuiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
@@ -38,7 +38,7 @@ const { values: options } = parseArgs({
     help: { type: "boolean", default: false },
   },
 });
-const chosen = SUITES.find((name) => name === options.suite);
+const selectedSuite = SUITES.find((name) => name === options.suite);
 
 if (options.help) {
   console.log(`npm run suite -- conformance [--suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
@@ -46,11 +46,11 @@ if (options.help) {
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
 --run     only the tests that match; the list is not compared then
 --record  writes the list of the cases that passed, unless one has failed or was skipped without a listed reason`);
-} else if (chosen === undefined) {
+} else if (selectedSuite === undefined) {
   console.error(`there is no suite ${JSON.stringify(options.suite)}: give ${SUITES.join(" or ")}`);
   process.exitCode = 2;
 } else {
-  process.exitCode = run(chosen);
+  process.exitCode = run(selectedSuite);
 }
 
 function run(suite: Suite): number {
@@ -59,18 +59,18 @@ function run(suite: Suite): number {
     return 2;
   }
   const skipped = skipList(`${suite}-skip`);
-  const folder = binFolder(suite);
-  const work = join(cacheFolder(), "etcd-suite");
-  mkdirSync(work, { recursive: true });
-  if (suite.startsWith("e2e")) layOutSources(work);
-  const log = join(work, `${suite}.jsonl`);
+  const folder = createBinFolder(suite);
+  const workFolder = join(cacheFolder(), "etcd-suite");
+  mkdirSync(workFolder, { recursive: true });
+  if (suite.startsWith("e2e")) prepareE2eSources(workFolder);
+  const log = join(workFolder, `${suite}.jsonl`);
   const skip = skipRegex(skipped);
   const { status } = spawnSync(join(repositoryRoot, "tools/run-etcd-suite.sh"), [folder, options.run], {
     stdio: "inherit",
     env: {
       ...process.env,
       ...(suite.endsWith("-3.7") ? { SUITE: suite.replace("-3.7", ""), VERSION: NEWER_ETCD } : { SUITE: suite }),
-      WORK: work,
+      WORK: workFolder,
       LOG: log,
       ...(skip !== undefined && { SKIP: skip }),
     },
@@ -79,7 +79,7 @@ function run(suite: Suite): number {
   // The log would be an earlier run's.
   if (status === 2) return 2;
   for (const { pattern, reason } of skipped) console.log(`left out ${pattern}: ${reason}`);
-  return judge(suite, suiteOutcomes(readFileSync(log, "utf8")));
+  return checkOutcomes(suite, parseSuiteOutcomes(readFileSync(log, "utf8")));
 }
 
 function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] {
@@ -88,10 +88,10 @@ function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] 
 }
 
 /** Our server and our etcdutl, where data folders are read, with etcd's own etcdctl; for e2e the release before, too. */
-function binFolder(suite: Suite): string {
+function createBinFolder(suite: Suite): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-suite-"));
   const reference = etcdBinaries();
-  const own = existsSync(join(options.bin, "etcdutl")) ? options.bin : reference;
+  const etcdutlFolder = existsSync(join(options.bin, "etcdutl")) ? options.bin : reference;
   if (suite.endsWith("-3.7")) {
     symlinkSync(join(options.bin, "etcd"), join(folder, "etcd"));
     symlinkSync(etcd37("etcdctl"), join(folder, "etcdctl"));
@@ -99,21 +99,21 @@ function binFolder(suite: Suite): string {
     writeAsEtcd36(join(folder, "etcd"), join(options.bin, "etcd"));
     symlinkSync(join(reference, "etcdctl"), join(folder, "etcdctl"));
   }
-  symlinkSync(join(own, "etcdutl"), join(folder, "etcdutl"));
+  symlinkSync(join(etcdutlFolder, "etcdutl"), join(folder, "etcdutl"));
   if (suite === "e2e") symlinkSync(etcdWithV2(), join(folder, "etcd-last-release"));
   if (suite === "e2e-3.7") symlinkSync(join(reference, "etcd"), join(folder, "etcd-last-release"));
   return folder;
 }
 
 /** One of its tests starts etcd's sample of a configuration file, which is not in the module of the tests, and with a data dir there. */
-function layOutSources(work: string): void {
-  copyFileSync(join(etcdSource(), "etcd.conf.yml.sample"), join(work, "etcd.conf.yml.sample"));
-  for (const version of readdirSync(work).filter((name) => name.startsWith("tests-"))) {
-    rmSync(join(work, version, "e2e/default.etcd"), { recursive: true, force: true });
+function prepareE2eSources(workFolder: string): void {
+  copyFileSync(join(etcdSource(), "etcd.conf.yml.sample"), join(workFolder, "etcd.conf.yml.sample"));
+  for (const version of readdirSync(workFolder).filter((name) => name.startsWith("tests-"))) {
+    rmSync(join(workFolder, version, "e2e/default.etcd"), { recursive: true, force: true });
   }
 }
 
-function judge(suite: Suite, { leaves }: SuiteOutcomes): number {
+function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): number {
   const list = join(repositoryRoot, `test/conformance/etcd-${suite}.txt`);
   const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
   const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
@@ -128,11 +128,11 @@ function judge(suite: Suite, { leaves }: SuiteOutcomes): number {
     options.run === "."
       ? readFileSync(list, "utf8").trim().split("\n")
       : [...leaves.keys()].filter((name) => leaves.get(name) !== "skip");
-  const bad = expected.filter((name) => leaves.get(name) !== "pass");
-  for (const name of bad) console.log(`${leaves.has(name) ? "FAILED " : "MISSING"} ${name}`);
-  const isNew = (name: string): boolean => !expected.includes(name) && leaves.get(name) !== "skip";
-  for (const name of leaves.keys()) if (isNew(name)) console.log(`UNLISTED ${name}: ${String(leaves.get(name))}`);
+  const notPassed = expected.filter((name) => leaves.get(name) !== "pass");
+  for (const name of notPassed) console.log(`${leaves.has(name) ? "FAILED " : "MISSING"} ${name}`);
+  const isUnlisted = (name: string): boolean => !expected.includes(name) && leaves.get(name) !== "skip";
+  for (const name of leaves.keys()) if (isUnlisted(name)) console.log(`UNLISTED ${name}: ${String(leaves.get(name))}`);
   for (const name of unexplained) console.log(`SKIPPED ${name}: etcd-${suite}-self-skip.txt has no reason for that`);
-  console.log(`${String(expected.length - bad.length)} passed, ${String(bad.length)} failed`);
-  return bad.length + unexplained.length === 0 && expected.length > 0 ? 0 : 1;
+  console.log(`${String(expected.length - notPassed.length)} passed, ${String(notPassed.length)} failed`);
+  return notPassed.length + unexplained.length === 0 && expected.length > 0 ? 0 : 1;
 }

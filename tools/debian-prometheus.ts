@@ -11,21 +11,21 @@ export function debianPrometheus(): string | undefined {
   const folder = join(binFolder(), "debian-prometheus");
   if (existsSync(folder)) return folder;
   mkdirSync(binFolder(), { recursive: true });
-  const work = mkdtempSync(`${folder}-`);
+  const tempFolder = mkdtempSync(`${folder}-`);
   const run = (program: string, ...args: string[]): void => {
-    execFileSync(program, args, { cwd: work, stdio: ["ignore", "ignore", "pipe"] });
+    execFileSync(program, args, { cwd: tempFolder, stdio: ["ignore", "ignore", "pipe"] });
   };
   try {
     console.log("downloading Debian's prometheus package …");
     run("apt-get", "download", "prometheus");
-    for (const file of readdirSync(work)) run("dpkg-deb", "--extract", file, "root");
-    if (!existsSync(join(work, "root/usr/bin/promtool"))) throw new Error("the package has no promtool");
-    renameSync(join(work, "root/usr/bin"), folder);
+    for (const file of readdirSync(tempFolder)) run("dpkg-deb", "--extract", file, "root");
+    if (!existsSync(join(tempFolder, "root/usr/bin/promtool"))) throw new Error("the package has no promtool");
+    renameSync(join(tempFolder, "root/usr/bin"), folder);
     return folder;
   } catch (error) {
     console.log(`  apt cannot provide it: ${(error as Error).message.trim()}`);
     return undefined;
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(tempFolder, { recursive: true, force: true });
   }
 }

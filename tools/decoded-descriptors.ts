@@ -4,7 +4,7 @@ import { FileDescriptorProtoSchema, type DescriptorProto } from "@bufbuild/proto
 import type { Plugin } from "rolldown";
 
 /** How generated code describes a `.proto` file: its FileDescriptorProto in base64. */
-const DESCRIPTION = /\bfileDesc\("([\w+/]+)"/g;
+const DESCRIPTOR_CALL = /\bfileDesc\("([\w+/]+)"/g;
 /** The module of protobuf-es that decodes it. */
 const DECODER = /@bufbuild\/protobuf\/dist\/esm\/codegenv2\/file\.js$/;
 
@@ -26,11 +26,14 @@ export const DECODED_DESCRIPTORS: Plugin = {
   transform: {
     filter: { id: /_pb\.js$/ },
     // No line moves, so the source map holds.
-    handler: (code) => ({ code: code.replace(DESCRIPTION, (_, base64: string) => decoded(base64)), map: null }),
+    handler: (code) => ({
+      code: code.replace(DESCRIPTOR_CALL, (_, base64: string) => toJsonDescriptorCall(base64)),
+      map: null,
+    }),
   },
 };
 
-function decoded(base64: string): string {
+function toJsonDescriptorCall(base64: string): string {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
   file.messageType.forEach(addJsonNames);
   // Defaults are inherited, so JSON lacks them; that of the syntax counts. Only the outermost message is asked for its type.

@@ -1,6 +1,6 @@
 import { delimiter, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { causes } from "./causes.ts";
+import { errorChainMessages } from "./causes.ts";
 import { DemoError } from "./demo/demo-error.ts";
 import { runDemo, tearDown } from "./demo/run-demo.ts";
 import { KVORUM } from "./demo/shell.ts";
@@ -47,6 +47,8 @@ try {
   else if (options.down) await tearDown(options);
   else await runDemo(options);
 } catch (error) {
-  console.error(`\nError: ${causes(error).join("\n  because: ")}\nRun "${KVORUM.shown} demo --help" for the options.`);
+  console.error(
+    `\nError: ${errorChainMessages(error).join("\n  because: ")}\nRun "${KVORUM.displayName} demo --help" for the options.`,
+  );
   process.exitCode = 1;
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { ownArchitecture, type Architecture } from "./architecture.ts";
+import { hostArchitecture, type Architecture } from "./architecture.ts";
 import { etcdRelease } from "./downloads/released-file.ts";
 import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
 
@@ -47,15 +47,15 @@ export function releasedEtcdBinaries(): string {
 }
 
 /** etcdctl alone. */
-export function etcdctlBinary(architecture: Architecture | undefined = ownArchitecture): string {
-  if (architecture === undefined || architecture === ownArchitecture) return goBinary(MODULES, "etcdctl");
-  const foreign = MODULES.map((each) => ({
-    ...each,
-    name: `${each.name}-${architecture}`,
+export function etcdctlBinary(architecture: Architecture | undefined = hostArchitecture): string {
+  if (architecture === undefined || architecture === hostArchitecture) return goBinary(MODULES, "etcdctl");
+  const crossModules = MODULES.map((module) => ({
+    ...module,
+    name: `${module.name}-${architecture}`,
     hasOwnFolder: true,
     architecture,
   }));
-  return goBinary(foreign, "etcdctl");
+  return goBinary(crossModules, "etcdctl");
 }
 
 /** etcd 3.5: with --enable-v2 it is a discovery service of the old kind. */

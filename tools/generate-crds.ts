@@ -14,7 +14,7 @@ const HEADER = "# Generated from operator/types by `npm run generate`.\n";
 export async function generateCrds(target: string): Promise<void> {
   const folder = join(target, "crds");
   const templates = join(target, "charts/kvorum/templates/crds");
-  for (const made of [folder, templates]) mkdirSync(made, { recursive: true });
+  for (const path of [folder, templates]) mkdirSync(path, { recursive: true });
   for (const kind of KINDS) {
     const yaml = stringify(customResourceDefinition(kind), { aliasDuplicateObjects: false, lineWidth: 0 });
     const text = await prettier.format(HEADER + yaml, { parser: "yaml", printWidth: 120 });
@@ -26,6 +26,6 @@ export async function generateCrds(target: string): Promise<void> {
 
 /** Only if it is wanted, and kept when the chart is uninstalled: with the definition all clusters would go. */
 function asTemplate(yaml: string): string {
-  const kept = yaml.replace("\nmetadata:\n", "\nmetadata:\n  annotations:\n    helm.sh/resource-policy: keep\n");
-  return `{{- if .Values.crds.install }}\n${kept.replaceAll("{{", '{{ "{{" }}')}{{- end }}\n`;
+  const annotated = yaml.replace("\nmetadata:\n", "\nmetadata:\n  annotations:\n    helm.sh/resource-policy: keep\n");
+  return `{{- if .Values.crds.install }}\n${annotated.replaceAll("{{", '{{ "{{" }}')}{{- end }}\n`;
 }

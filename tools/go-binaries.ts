@@ -3,9 +3,9 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFil
 import { basename, dirname, join } from "node:path";
 import type { Architecture } from "./architecture.ts";
 import { cacheFolder } from "./cache-folder.ts";
-import { condaPrograms } from "./conda-programs.ts";
-import type { Released } from "./downloads/released-file.ts";
-import { releasedPrograms } from "./downloads/released-programs.ts";
+import { withCondaPrograms } from "./conda-programs.ts";
+import type { ReleaseLayout } from "./downloads/released-file.ts";
+import { downloadReleasedPrograms } from "./downloads/released-programs.ts";
 
 /** Programs that are built together from the Go module proxy, in a go.mod of their own: the requirements of others would collide. */
 export interface GoModule {
@@ -22,7 +22,7 @@ export interface GoModule {
   /** Build tags. */
   readonly tags?: string;
   /** Where their makers publish the same programs. */
-  readonly released?: Released;
+  readonly released?: ReleaseLayout;
   /** Packages of conda-forge that hold the same programs, each as `name=version`. */
   readonly conda?: readonly string[];
   /** Go files of our own, for the package ".". */
@@ -49,24 +49,24 @@ export function programPath(module: GoModule, name: string): string {
 
 /** Gets what is missing or of another version: from its release, else from conda-forge, else from source. Gives the folder of the programs. */
 export function goBinaries(modules: readonly GoModule[]): string {
-  const waiting = modules
-    .filter((module) => !prebuiltBinaries(module))
+  const toBuild = modules
+    .filter((module) => !fetchPrebuiltBinaries(module))
     .map((module) => ({ module, missing: missingPrograms(module) }));
-  if (waiting.length === 0) return binFolder();
+  if (toBuild.length === 0) return binFolder();
   requireGo();
-  const seconds = waiting.flatMap(({ missing }) => missing).reduce((sum, program) => sum + program.seconds, 0);
-  const names = waiting.flatMap(({ missing }) => missing.map(({ name }) => name)).join(", ");
-  console.log(`building ${names} (once, kept in ${binFolder()}; about ${duration(seconds)} on two cores)`);
+  const seconds = toBuild.flatMap(({ missing }) => missing).reduce((sum, program) => sum + program.seconds, 0);
+  const names = toBuild.flatMap(({ missing }) => missing.map(({ name }) => name)).join(", ");
+  console.log(`building ${names} (once, kept in ${binFolder()}; about ${formatDuration(seconds)} on two cores)`);
   const startMs = performance.now();
-  for (const { module, missing } of waiting) build(module, missing);
-  if (waiting.length > 1) console.log(`all built in ${since(startMs)}`);
+  for (const { module, missing } of toBuild) build(module, missing);
+  if (toBuild.length > 1) console.log(`all built in ${formatElapsed(startMs)}`);
   return binFolder();
 }
 
 /** Gets what is missing from its release, else from conda-forge, and builds nothing. Returns whether all programs are there. */
-export function prebuiltBinaries(module: GoModule): boolean {
+export function fetchPrebuiltBinaries(module: GoModule): boolean {
   download(module);
-  return hasBinaries(module) || install(module, missingPrograms(module));
+  return hasBinaries(module) || installFromConda(module, missingPrograms(module));
 }
 
 /** Whether all programs of a module are in the cache. */
@@ -80,12 +80,12 @@ function missingPrograms(module: GoModule): readonly GoProgram[] {
 
 /** The path of one program, for those who need none of the others. */
 export function goBinary(modules: readonly GoModule[], program: string): string {
-  const only = modules
+  const selected = modules
     .map((module) => ({ ...module, builds: module.builds.filter(({ name }) => name === program) }))
     .find(({ builds }) => builds.length > 0);
-  if (!only) throw new Error(`no module builds ${program}`);
-  goBinaries([only]);
-  return programPath(only, program);
+  if (!selected) throw new Error(`no module builds ${program}`);
+  goBinaries([selected]);
+  return programPath(selected, program);
 }
 
 /** The folder with the sources of one module, fetched if need be. */
@@ -97,18 +97,18 @@ export function goModuleSource(module: string): string {
 }
 
 /** What a program was built from, so that a changed version is built anew. */
-function origin({ require, ldflags, tags = "", sources = [] }: GoModule): string {
-  const built = tags === "" ? require : [...require, tags];
-  return `${[...built, ldflags ?? "", ...sources.map((file) => readFileSync(file, "utf8"))].join("\n")}\n`;
+function buildInputs({ require, ldflags, tags = "", sources = [] }: GoModule): string {
+  const requirements = tags === "" ? require : [...require, tags];
+  return `${[...requirements, ldflags ?? "", ...sources.map((file) => readFileSync(file, "utf8"))].join("\n")}\n`;
 }
 
-function originFile(module: GoModule, name: string): string {
+function buildInputsFile(module: GoModule, name: string): string {
   return join(cacheFolder(), "go", `${module.hasOwnFolder === true ? `${module.name}-` : ""}${name}.origin`);
 }
 
 function isMissing(module: GoModule, name: string): boolean {
-  if (!existsSync(programPath(module, name)) || !existsSync(originFile(module, name))) return true;
-  return readFileSync(originFile(module, name), "utf8") !== origin(module);
+  if (!existsSync(programPath(module, name)) || !existsSync(buildInputsFile(module, name))) return true;
+  return readFileSync(buildInputsFile(module, name), "utf8") !== buildInputs(module);
 }
 
 function download(module: GoModule): void {
@@ -116,24 +116,24 @@ function download(module: GoModule): void {
   if (module.released === undefined || names.length === 0) return;
   makeFolders();
   const { released, architecture } = module;
-  releasedPrograms(
-    (name, own) => released(name, architecture ?? own),
+  downloadReleasedPrograms(
+    (name, defaultArchitecture) => released(name, architecture ?? defaultArchitecture),
     names,
-    (name, path) => putProgram(module, name, (fresh) => copyFileSync(path, fresh)),
+    (name, path) => installProgram(module, name, (tempPath) => copyFileSync(path, tempPath)),
   );
 }
 
 /** Takes the programs from conda-forge if that is possible here. */
-function install(module: GoModule, missing: readonly GoProgram[]): boolean {
+function installFromConda(module: GoModule, missing: readonly GoProgram[]): boolean {
   if (module.conda === undefined) return false;
   const startMs = performance.now();
   const names = missing.map(({ name }) => name);
   makeFolders();
-  const isDone = condaPrograms(module.conda, (folder) => {
-    for (const name of names) putProgram(module, name, (fresh) => copyFileSync(join(folder, name), fresh));
+  const isInstalled = withCondaPrograms(module.conda, (folder) => {
+    for (const name of names) installProgram(module, name, (tempPath) => copyFileSync(join(folder, name), tempPath));
   });
-  if (!isDone) return false;
-  console.log(`${names.join(", ")}: installed from conda-forge in ${since(startMs)}`);
+  if (!isInstalled) return false;
+  console.log(`${names.join(", ")}: installed from conda-forge in ${formatElapsed(startMs)}`);
   return true;
 }
 
@@ -146,15 +146,15 @@ function makeFolders(): void {
 const GO_MINOR_MIN = 21;
 
 function requireGo(): void {
-  const needed = "Go 1.24 or newer is needed to build programs from source: install it from https://go.dev/dl";
+  const message = "Go 1.24 or newer is needed to build programs from source: install it from https://go.dev/dl";
   let version: string;
   try {
     version = execFileSync("go", ["version"], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
   } catch (error) {
-    throw new Error(needed, { cause: error });
+    throw new Error(message, { cause: error });
   }
   const minor = /go1\.(\d+)/.exec(version)?.[1];
-  if (Number(minor) < GO_MINOR_MIN) throw new Error(`${needed} (this one: ${version.trim()})`);
+  if (Number(minor) < GO_MINOR_MIN) throw new Error(`${message} (this one: ${version.trim()})`);
 }
 
 function build(module: GoModule, missing: readonly GoProgram[]): void {
@@ -171,22 +171,22 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   }
   for (const { name, path, seconds } of missing) {
     const startMs = performance.now();
-    console.log(`  ${name}: building (up to ${duration(seconds)}) …`);
+    console.log(`  ${name}: building (up to ${formatDuration(seconds)}) …`);
     const tags = module.tags === undefined ? [] : ["-tags", module.tags];
-    putProgram(module, name, (fresh) => {
-      go("build", "-trimpath", "-ldflags", module.ldflags ?? "-s -w", ...tags, "-o", fresh, path);
+    installProgram(module, name, (tempPath) => {
+      go("build", "-trimpath", "-ldflags", module.ldflags ?? "-s -w", ...tags, "-o", tempPath, path);
     });
-    console.log(`  ${name}: built in ${since(startMs)}`);
+    console.log(`  ${name}: built in ${formatElapsed(startMs)}`);
   }
 }
 
 /** Made beside its place and renamed, so that an interrupted build leaves nothing that looks finished. */
-function putProgram(module: GoModule, name: string, make: (fresh: string) => void): void {
-  const fresh = join(binFolder(), `${name}.${String(process.pid)}.new`);
-  make(fresh);
+function installProgram(module: GoModule, name: string, write: (tempPath: string) => void): void {
+  const tempPath = join(binFolder(), `${name}.${String(process.pid)}.new`);
+  write(tempPath);
   mkdirSync(dirname(programPath(module, name)), { recursive: true });
-  renameSync(fresh, programPath(module, name));
-  writeFileSync(originFile(module, name), origin(module));
+  renameSync(tempPath, programPath(module, name));
+  writeFileSync(buildInputsFile(module, name), buildInputs(module));
 }
 
 /** The `replace` lines which name the published release of every folder that the module's own go.mod points at. */
@@ -207,10 +207,10 @@ function runGo(cwd: string, args: readonly string[], architecture?: Architecture
   });
 }
 
-function since(startMs: number): string {
-  return duration((performance.now() - startMs) / 1000);
+function formatElapsed(startMs: number): string {
+  return formatDuration((performance.now() - startMs) / 1000);
 }
 
-function duration(seconds: number): string {
+function formatDuration(seconds: number): string {
   return seconds < 90 ? `${seconds.toFixed(0)} s` : `${(seconds / 60).toFixed(1)} min`;
 }

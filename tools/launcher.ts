@@ -15,7 +15,7 @@ const THREAD_POOL_SIZE = 8;
  */
 const SEMI_SPACE_MIB = 8;
 /** What it begins with: all that a start makes stays alive, and would be copied again each time that it grows. */
-const FIRST_SEMI_SPACE_MIB = 4;
+const INITIAL_SEMI_SPACE_MIB = 4;
 
 /**
  * How much of the machine's memory, or of the container's, the old generation may take. By itself V8 takes as much of a small one, and
@@ -40,7 +40,7 @@ const OPERATOR_HEAP_GROWING_PERCENT = 15;
 export const NODE_FLAGS = [
   "--no-warnings",
   "--disable-sigusr1",
-  `--min-semi-space-size=${String(FIRST_SEMI_SPACE_MIB)}`,
+  `--min-semi-space-size=${String(INITIAL_SEMI_SPACE_MIB)}`,
   `--max-semi-space-size=${String(SEMI_SPACE_MIB)}`,
   `--max-old-space-size-percentage=${String(OLD_SPACE_PERCENT)}`,
   `--v8-pool-size=${String(V8_THREADS)}`,
@@ -54,7 +54,7 @@ export const OPERATOR_NODE_FLAGS = [
 ] as const;
 
 /** The folders that can hold the pinned Node, as shell words. `tools/node/fetch.js` writes to the last two. */
-const NODE_PLACES = [
+const NODE_FOLDERS = [
   ...NODE_PACKAGES.map((name) => `"$root/node_modules/${name}"`),
   `"$root/tools/node/node-${NODE_VERSION}"`,
   `"\${XDG_CACHE_HOME:-$HOME/.cache}/kvorum/node-${NODE_VERSION}"`,
@@ -80,7 +80,7 @@ if [ ! -f "$root/package.json" ]; then
   exit 1
 fi
 node=
-for place in ${NODE_PLACES.join(" ")}; do
+for place in ${NODE_FOLDERS.join(" ")}; do
   if [ -x "$place/bin/node" ]; then node=$place/bin/node; break; fi
 done
 if [ -z "$node" ]; then
@@ -117,8 +117,8 @@ const IMAGE_FLAGS: readonly string[] = [`--v8-pool-size=${String(V8_THREADS)}`];
  * environment is the image's to say (`LAUNCHER_ENVIRONMENT`).
  */
 export function directLauncher(main: string, flags: readonly string[] = NODE_FLAGS): string {
-  const own = flags.filter((flag) => flag !== "--no-warnings" && !IMAGE_FLAGS.includes(flag));
-  return `#!/usr/bin/env -S node ${own.join(" ")}\nimport "../${main}";\n`;
+  const shebangFlags = flags.filter((flag) => flag !== "--no-warnings" && !IMAGE_FLAGS.includes(flag));
+  return `#!/usr/bin/env -S node ${shebangFlags.join(" ")}\nimport "../${main}";\n`;
 }
 
 /** What a launcher sets unless it is set already. In a container nobody ignores SIGHUP beforehand, and no start leaves anything for the next. */
@@ -146,11 +146,11 @@ export const COMMANDS = {
 const IMAGE_COMMANDS = { ...COMMANDS, etcdctl: "lib/image-etcdctl.js" } as const;
 
 /** Writes the executables into a build's bin folder. */
-export function writeLaunchers(dist: string, textOf: typeof launcher): void {
+export function writeLaunchers(dist: string, render: typeof launcher): void {
   mkdirSync(join(dist, "bin"), { recursive: true });
-  for (const [command, main] of Object.entries(textOf === directLauncher ? IMAGE_COMMANDS : COMMANDS)) {
+  for (const [command, main] of Object.entries(render === directLauncher ? IMAGE_COMMANDS : COMMANDS)) {
     const path = join(dist, "bin", command);
-    writeFileSync(path, textOf(main, main.startsWith(SERVER_FOLDER) ? NODE_FLAGS : OPERATOR_NODE_FLAGS));
+    writeFileSync(path, render(main, main.startsWith(SERVER_FOLDER) ? NODE_FLAGS : OPERATOR_NODE_FLAGS));
     chmodSync(path, 0o755);
   }
 }

@@ -1,4 +1,4 @@
-import { causes } from "./causes.ts";
+import { errorChainMessages } from "./causes.ts";
 import { etcdctlBinary } from "./etcd-binaries.ts";
 
 /** `node tools/pinned-etcdctl.ts`: fetches the pinned etcdctl unless it is in the cache, and prints only its path. */
@@ -6,6 +6,6 @@ console.log = console.error;
 try {
   process.stdout.write(`${etcdctlBinary()}\n`);
 } catch (error) {
-  console.error(causes(error).join("\n  because: "));
+  console.error(errorChainMessages(error).join("\n  because: "));
   process.exitCode = 1;
 }

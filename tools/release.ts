@@ -3,14 +3,14 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
-import { oneAtATime } from "./kubernetes/one-at-a-time.ts";
+import { withFileLock } from "./kubernetes/one-at-a-time.ts";
 import { imageSbom } from "./release/image-sbom.ts";
-import { baseOf, isPinned } from "./release/pinned-base.ts";
+import { parseBaseImage, isPinned } from "./release/pinned-base.ts";
 import { allCrds, checksums, packChart, packClient } from "./release/release-files.ts";
 import { LOCAL_BASE, releaseImage, requireImageBuilder } from "./release/release-image.ts";
 import { releaseNotes } from "./release/release-notes.ts";
-import { releaseOf, type ReleaseRequest } from "./release/release.ts";
-import { statedVersions } from "./release/stated-versions.ts";
+import { validateRelease, type ReleaseRequest } from "./release/release.ts";
+import { declaredVersions } from "./release/stated-versions.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 interface Options extends ReleaseRequest {
@@ -27,7 +27,11 @@ const program = new Command("npm run release --")
   .requiredOption("--image <registry/name>", "where the image will be pushed; the chart's default")
   .option("--tag <tag>", "insist on this version, a finished changelog, a pinned base and no uncommitted changes")
   .option("--architectures <list>", "amd64, arm64 or both (the default), with a comma")
-  .option("--base <image>", `the Node.js image, or "local" to make one without a registry`, baseOf(read("Dockerfile")))
+  .option(
+    "--base <image>",
+    `the Node.js image, or "local" to make one without a registry`,
+    parseBaseImage(read("Dockerfile")),
+  )
   .option("--out <folder>", "a new or empty folder", "release")
   .action(makeRelease);
 
@@ -39,7 +43,7 @@ try {
 }
 
 async function makeRelease({ base, out, ...request }: Options): Promise<void> {
-  const release = releaseOf(request, statedVersions());
+  const release = validateRelease(request, declaredVersions());
   const isTagged = request.tag !== undefined;
   if (isTagged && base !== LOCAL_BASE && !isPinned(base))
     throw new Error(
@@ -50,25 +54,25 @@ async function makeRelease({ base, out, ...request }: Options): Promise<void> {
   if (existsSync(out) && readdirSync(out).length > 0)
     throw new Error(`${out} is not empty: remove it, or pass another --out`);
   requireImageBuilder(release, base);
-  const work = mkdtempSync(join(tmpdir(), "kvorum-release-"));
+  const tempFolder = mkdtempSync(join(tmpdir(), "kvorum-release-"));
   // Gathered apart, so that a build that fails leaves nothing that looks like a release.
-  const folder = join(work, "release");
+  const folder = join(tempFolder, "release");
   const stem = join(folder, `kvorum-${release.version}`);
   try {
     mkdirSync(folder);
-    const runtimes = await oneAtATime("images", () =>
-      releaseImage(release, { base, work, archive: `${stem}.oci.tar` }),
+    const runtimes = await withFileLock("images", () =>
+      releaseImage(release, { base, workFolder: tempFolder, archive: `${stem}.oci.tar` }),
     );
     for (const runtime of runtimes) writeFileSync(`${stem}-${runtime.architecture}.spdx.json`, imageSbom(runtime));
     console.log("the chart and the client …");
-    packChart(release, work, folder);
-    packClient(work, folder);
+    packChart(release, tempFolder, folder);
+    packClient(tempFolder, folder);
     writeFileSync(`${stem}-crds.yaml`, allCrds());
     writeFileSync(join(folder, "NOTES.md"), notes);
     writeFileSync(join(folder, "SHA256SUMS"), checksums(folder));
     cpSync(folder, out, { recursive: true });
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(tempFolder, { recursive: true, force: true });
   }
   for (const file of readdirSync(out)) console.log(join(out, file));
 }

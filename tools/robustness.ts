@@ -50,18 +50,20 @@ function run(): number {
   const dump = join(folder, "dump-log");
   writeFileSync(dump, `#!/bin/sh\nexec ${join(repositoryRoot, "dist/bin/kvorum")} dump-log "$1"\n`);
   chmodSync(dump, 0o755);
-  const work = join(cacheFolder(), "etcd-robustness");
+  const workFolder = join(cacheFolder(), "etcd-robustness");
   const suite = (rounds: string, tests: string): readonly Scenario[] => {
     spawnSync(join(repositoryRoot, "tools/run-robustness.sh"), [folder, rounds, tests], {
       stdio: "inherit",
-      env: { ...process.env, WORK: work, ROBUSTNESS_DUMP_CMD: dump },
+      env: { ...process.env, WORK: workFolder, ROBUSTNESS_DUMP_CMD: dump },
     });
-    return scenariosOf(readFileSync(join(work, "last.log"), "utf8"));
+    return parseScenarios(readFileSync(join(workFolder, "last.log"), "utf8"));
   };
-  const all = suite(options.rounds, options.run).map((scenario) => judged(scenario, (name) => suite("1", name)[0]));
+  const all = suite(options.rounds, options.run).map((scenario) =>
+    retryWhileTooSlow(scenario, (name) => suite("1", name)[0]),
+  );
   const passed = all.filter(({ verdict }) => verdict === "passed").length;
-  const wanted = options.run === "TestRobustnessExploratory" ? SCENARIOS * Number(options.rounds) : all.length;
-  const failed = Math.max(all.length - passed, wanted - passed);
+  const expectedCount = options.run === "TestRobustnessExploratory" ? SCENARIOS * Number(options.rounds) : all.length;
+  const failed = Math.max(all.length - passed, expectedCount - passed);
   console.log(`${String(passed)} passed, ${String(failed)} failed`);
   return failed === 0 && passed > 0 ? 0 : 1;
 }
@@ -73,26 +75,28 @@ interface Scenario {
 }
 
 /** What a scenario comes to if it is tried again as long as it was too slow, and no longer than that. */
-function judged(scenario: Scenario, again: (name: string) => Scenario | undefined): Scenario {
+function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario | undefined): Scenario {
   let last = scenario;
-  for (let left = RETRIES_MAX; last.verdict === "too slow" && left > 0; left--) {
+  for (let retriesLeft = RETRIES_MAX; last.verdict === "too slow" && retriesLeft > 0; retriesLeft--) {
     console.log(`${last.name}: once more, for it was too slow for a verdict`);
-    last = again(last.name) ?? { ...last, verdict: "failed" };
+    last = rerun(last.name) ?? { ...last, verdict: "failed" };
   }
   return last;
 }
 
-function scenariosOf(log: string): readonly Scenario[] {
+function parseScenarios(log: string): readonly Scenario[] {
   return Array.from(log.matchAll(/^ {4}--- (PASS|FAIL): (\S+)/gm), ([, verdict, name = ""]) => {
     if (verdict === "PASS") return { name, verdict: "passed" };
-    const complaints = complaintsOf(log, name);
-    const isSlow = complaints.length > 0 && complaints.every((line) => TOO_SLOW.test(line));
+    const failureLines = findFailureLines(log, name);
+    const isSlow = failureLines.length > 0 && failureLines.every((line) => TOO_SLOW.test(line));
     return { name, verdict: isSlow ? "too slow" : "failed" };
   });
 }
 
 /** What a scenario says beside its log and what it does to the network. */
-function complaintsOf(log: string, name: string): readonly string[] {
-  const parts = log.split(/^=== (?:RUN|NAME) +/m).filter((part) => part.startsWith(name));
-  return parts.flatMap((part) => part.split("\n").filter((line) => /^ +(?!logger|network)\w+\.go:\d+: /.test(line)));
+function findFailureLines(log: string, name: string): readonly string[] {
+  const sections = log.split(/^=== (?:RUN|NAME) +/m).filter((section) => section.startsWith(name));
+  return sections.flatMap((section) =>
+    section.split("\n").filter((line) => /^ +(?!logger|network)\w+\.go:\d+: /.test(line)),
+  );
 }

@@ -33,7 +33,7 @@ const modules = join(repositoryRoot, "node_modules/");
 // Node itself stands among them without a path, and so does what the kernel brings.
 const libraries = sharedObjects.filter((path) => path.startsWith("/") && !path.startsWith(modules));
 
-for (const path of new Set([...PROGRAMS, ...libraries, ...SETTINGS.filter((each) => existsSync(each))]))
+for (const path of new Set([...PROGRAMS, ...libraries, ...SETTINGS.filter((file) => existsSync(file))]))
   cpSync(path, join(folder, path), { recursive: true, dereference: true });
 mkdirSync(join(folder, "tmp"), { recursive: true });
 // For everybody, whatever the umask is.

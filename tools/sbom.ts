@@ -31,7 +31,9 @@ export function sbom(): Spdx {
     // SPDX allows no fraction of a second.
     creationInfo: { ...all.creationInfo, created: all.creationInfo.created.replace(/\.\d+Z$/, "Z") },
     packages,
-    relationships: all.relationships.filter((each) => ids.has(each.spdxElementId) && ids.has(each.relatedSpdxElement)),
+    relationships: all.relationships.filter(
+      (relationship) => ids.has(relationship.spdxElementId) && ids.has(relationship.relatedSpdxElement),
+    ),
   };
 }
 

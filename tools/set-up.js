@@ -10,12 +10,21 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 // `npm install --global` from a git URL passes its settings on. They are not meant for the installation in this folder.
-const OWN_FOLDER = ["--global=false", "--location=project", `--prefix=${root}`, "--dry-run=false"];
+const LOCAL_INSTALL_FLAGS = ["--global=false", "--location=project", `--prefix=${root}`, "--dry-run=false"];
 
 undoLinkToTemporaryClone();
 if (lacksDependencies()) {
   console.error("installing the dependencies (npm ci)");
-  run("npm", "ci", ...OWN_FOLDER, "--include=dev", "--include=optional", "--ignore-scripts", "--no-audit", "--no-fund");
+  run(
+    "npm",
+    "ci",
+    ...LOCAL_INSTALL_FLAGS,
+    "--include=dev",
+    "--include=optional",
+    "--ignore-scripts",
+    "--no-audit",
+    "--no-fund",
+  );
 }
 if (process.argv.includes("--build") && isBuildStale()) {
   console.error("building Kvorum");

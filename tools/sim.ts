@@ -56,10 +56,10 @@ function report(all: readonly SimulationFigures[], seconds: number): void {
   const sum = (figure: (figures: SimulationFigures) => number): number =>
     all.reduce((total, figures) => total + figure(figures), 0);
   console.log(
-    `${String(all.length)} seeds in ${seconds.toFixed(1)} s: ${String(sum((f) => f.operations))} answered operations, ` +
-      `${String(sum((f) => f.watched))} watched revisions, ${String(sum((f) => f.faults))} faults, ` +
-      `${String(sum((f) => f.starts))} starts, ${String(sum((f) => f.snapshots))} snapshots installed, ` +
-      `${String(sum((f) => f.configurations))} configurations (${String(sum((f) => f.joint))} joint), no violation`,
+    `${String(all.length)} seeds in ${seconds.toFixed(1)} s: ${String(sum((stats) => stats.operations))} answered operations, ` +
+      `${String(sum((stats) => stats.watched))} watched revisions, ${String(sum((stats) => stats.faults))} faults, ` +
+      `${String(sum((stats) => stats.starts))} starts, ${String(sum((stats) => stats.snapshots))} snapshots installed, ` +
+      `${String(sum((stats) => stats.configurations))} configurations (${String(sum((stats) => stats.joint))} joint), no violation`,
   );
   if (!values.details) return;
   const names = new Set(all.flatMap(({ details }) => Object.keys(details)));

@@ -10,7 +10,7 @@ export type SuiteOutcome = "run" | "pass" | "fail" | "skip";
 const OUTCOMES: readonly string[] = ["run", "pass", "fail", "skip"] satisfies readonly SuiteOutcome[];
 
 /** Reads the lines that `go tool test2json` writes. */
-export function suiteOutcomes(log: string): SuiteOutcomes {
+export function parseSuiteOutcomes(log: string): SuiteOutcomes {
   const outcomes = new Map<string, SuiteOutcome>();
   for (const line of log.split("\n")) {
     if (!line.startsWith("{")) continue;
@@ -19,12 +19,12 @@ export function suiteOutcomes(log: string): SuiteOutcomes {
       outcomes.set(event.Test, event.Action as SuiteOutcome);
     }
   }
-  const parents = new Set([...outcomes.keys()].flatMap(ancestorsOf));
+  const parents = new Set([...outcomes.keys()].flatMap(ancestorNames));
   const leaves = [...outcomes].filter(([name]) => !parents.has(name));
   return { leaves: new Map(leaves.toSorted(([a], [b]) => (a < b ? -1 : 1))) };
 }
 
-function ancestorsOf(name: string): readonly string[] {
-  const parts = name.split("/");
-  return parts.slice(1).map((_, at) => parts.slice(0, at + 1).join("/"));
+function ancestorNames(name: string): readonly string[] {
+  const segments = name.split("/");
+  return segments.slice(1).map((_, index) => segments.slice(0, index + 1).join("/"));
 }

@@ -7,9 +7,9 @@ const BAR_HEIGHT = 34;
 
 /** Colours by how a line begins: headings of the demo, commands, and all else. */
 const STYLES = [
-  { begins: /^\[\d\d:\d\d\] /, fill: "#7ee787" },
-  { begins: /^\$ /, fill: "#79c0ff" },
-  { begins: /^/, fill: "#c9d1d9" },
+  { pattern: /^\[\d\d:\d\d\] /, fill: "#7ee787" },
+  { pattern: /^\$ /, fill: "#79c0ff" },
+  { pattern: /^/, fill: "#c9d1d9" },
 ] as const;
 
 /** What a terminal has shown, as an SVG picture that needs no font of its own. */
@@ -17,16 +17,16 @@ export function terminalPicture(transcript: string, title: string): string {
   const lines = transcript.trimEnd().split("\n");
   const width = Math.ceil(Math.max(...lines.map(({ length }) => length)) * CHARACTER_WIDTH) + 2 * MARGIN;
   const height = BAR_HEIGHT + lines.length * LINE_HEIGHT + MARGIN;
-  const texts = lines.map((line, at) => {
-    const fill = STYLES.find(({ begins }) => begins.test(line))?.fill ?? "";
-    const y = BAR_HEIGHT + (at + 1) * LINE_HEIGHT - 4;
-    return `  <text x="${String(MARGIN)}" y="${String(y)}" fill="${fill}">${escaped(line)}</text>`;
+  const texts = lines.map((line, index) => {
+    const fill = STYLES.find(({ pattern }) => pattern.test(line))?.fill ?? "";
+    const y = BAR_HEIGHT + (index + 1) * LINE_HEIGHT - 4;
+    return `  <text x="${String(MARGIN)}" y="${String(y)}" fill="${fill}">${escapeXml(line)}</text>`;
   });
   const dots = ["#ff5f56", "#ffbd2e", "#27c93f"].map(
-    (fill, at) => `  <circle cx="${String(MARGIN + at * 18)}" cy="17" r="5.5" fill="${fill}"/>`,
+    (fill, index) => `  <circle cx="${String(MARGIN + index * 18)}" cy="17" r="5.5" fill="${fill}"/>`,
   );
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${String(width)}" height="${String(height)}" role="img" aria-label="${escaped(title)}">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${String(width)}" height="${String(height)}" role="img" aria-label="${escapeXml(title)}">`,
     `  <rect width="100%" height="100%" rx="8" fill="#0d1117"/>`,
     ...dots,
     `  <g font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, monospace" font-size="${String(FONT_SIZE)}" xml:space="preserve">`,
@@ -37,6 +37,6 @@ export function terminalPicture(transcript: string, title: string): string {
   ].join("\n");
 }
 
-function escaped(text: string): string {
+function escapeXml(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
 }

@@ -1,10 +1,10 @@
 import type { Disk, DiskFile } from "../../server/ports/disk.ts";
 import { decrypterFor, encrypterFor, isWrongKey } from "./age-cipher.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
-import { spool, writePieces, type SpooledFile } from "./spool.ts";
+import { spool, writeChunks, type SpooledFile } from "./spool.ts";
 
 /** Bytes in memory on each side of the cipher, which goes in pieces of 64 KiB. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** Puts a file's encrypted form in its place: in the format of the `age` tool, which opens it without us. */
 export async function encryptInPlace(
@@ -13,8 +13,8 @@ export async function encryptInPlace(
   { recipient }: Pick<EncryptionKeys, "recipient">,
 ): Promise<SpooledFile> {
   const encrypter = encrypterFor(recipient);
-  const sealed = await encrypter.encrypt(ReadableStream.from(piecesOf(file)));
-  return replace(disk, file, (fresh) => spool(disk, fresh, sealed));
+  const ciphertext = await encrypter.encrypt(ReadableStream.from(readChunks(file)));
+  return replaceFile(disk, file, (tempPath) => spool(disk, tempPath, ciphertext));
 }
 
 /** Puts what is in an encrypted file in its place. Undefined if no key fits; rejects if the file is damaged. */
@@ -24,27 +24,27 @@ export async function decryptInPlace(
   { identities }: Pick<EncryptionKeys, "identities">,
 ): Promise<DiskFile | undefined> {
   const decrypter = decrypterFor(identities);
-  const opened = await decrypter.decrypt(ReadableStream.from(piecesOf(file))).catch((error: unknown) => {
+  const plaintext = await decrypter.decrypt(ReadableStream.from(readChunks(file))).catch((error: unknown) => {
     if (isWrongKey(error)) return undefined;
     throw error;
   });
-  return opened && (await replace(disk, file, (fresh) => writePieces(disk, fresh, opened))).file;
+  return plaintext && (await replaceFile(disk, file, (tempPath) => writeChunks(disk, tempPath, plaintext))).file;
 }
 
-async function* piecesOf(file: DiskFile): AsyncGenerator<Uint8Array> {
+async function* readChunks(file: DiskFile): AsyncGenerator<Uint8Array> {
   const size = await file.size();
-  for (let position = 0; position < size; position += PIECE_BYTES) yield await file.read(position, PIECE_BYTES);
+  for (let position = 0; position < size; position += CHUNK_BYTES) yield await file.read(position, CHUNK_BYTES);
 }
 
 /** The other file lies beside it until it is whole. */
-async function replace<T>(disk: Disk, { path }: DiskFile, write: (path: string) => Promise<T>): Promise<T> {
-  const fresh = `${path}.new`;
+async function replaceFile<T>(disk: Disk, { path }: DiskFile, write: (path: string) => Promise<T>): Promise<T> {
+  const tempPath = `${path}.new`;
   try {
-    const written = await write(fresh);
-    await disk.rename(fresh, path);
+    const written = await write(tempPath);
+    await disk.rename(tempPath, path);
     return written;
   } catch (error) {
-    await disk.remove(fresh);
+    await disk.remove(tempPath);
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import {
-  EXISTS,
+  ALREADY_EXISTS,
   failedRequest,
-  GONE,
+  NOT_FOUND,
   networkDiagnoses,
   RETRY,
   type Diagnosis,
@@ -14,15 +14,15 @@ const CREDENTIALS: Diagnosis = {
   advice: "check the store's account and the accountKey in its Secret, or the identity of its ServiceAccount",
 };
 const CONTAINER: Diagnosis = { fault: "Invalid", advice: "create the container, or correct its name in the store" };
-const PLACE: Diagnosis = { fault: "Invalid", advice: "check the store's account, container and endpoint" };
+const LOCATION: Diagnosis = { fault: "Invalid", advice: "check the store's account, container and endpoint" };
 
 /** By the error codes of the Blob service and of Node. */
 const BY_CODE: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("azure"),
   ENOTFOUND: { fault: "Unavailable", advice: "if this persists, correct the store's account or endpoint" },
-  BlobNotFound: GONE,
-  BlobAlreadyExists: EXISTS,
-  ConditionNotMet: EXISTS,
+  BlobNotFound: NOT_FOUND,
+  BlobAlreadyExists: ALREADY_EXISTS,
+  ConditionNotMet: ALREADY_EXISTS,
   ContainerNotFound: CONTAINER,
   ContainerBeingDeleted: CONTAINER,
   AuthorizationFailure: {
@@ -47,11 +47,11 @@ const BY_CODE: Readonly<Record<string, Diagnosis>> = {
 };
 
 const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
-  400: PLACE,
+  400: LOCATION,
   401: CREDENTIALS,
   403: CREDENTIALS,
   // A missing blob has a code, so this response may come from any web server.
-  404: PLACE,
+  404: LOCATION,
   408: RETRY,
   429: RETRY,
 };
@@ -66,22 +66,26 @@ interface AzureFailure extends Error {
 /** Translates an error of the Azure SDK. An error that came from neither a server nor the network is returned unchanged. */
 export function azureStoreError(error: unknown, request: StoreRequest): unknown {
   if (!(error instanceof Error) || error instanceof StoreError) return error;
-  const { details, code: ownCode, statusCode, message } = error as AzureFailure;
-  const code = details?.errorCode ?? ownCode;
-  const isRefusal = statusCode !== undefined && statusCode >= 400 && code === "PARSE_ERROR";
-  const diagnosis = (code !== undefined && !isRefusal && byCode(code)) || byStatus(statusCode);
+  const { details, code: sdkCode, statusCode, message } = error as AzureFailure;
+  const code = details?.errorCode ?? sdkCode;
+  const isUnparsedErrorResponse = statusCode !== undefined && statusCode >= 400 && code === "PARSE_ERROR";
+  const diagnosis =
+    (code !== undefined && !isUnparsedErrorResponse && diagnoseCode(code)) || diagnoseStatus(statusCode);
   if (!diagnosis) return error;
   // The further lines hold a request ID and a time, which would change the condition at every attempt.
-  const [firstLine = ""] = isRefusal ? [] : message.split("\n");
-  const why = [code === undefined || isRefusal ? `status ${String(statusCode)}` : code, firstLine.slice(0, 200)];
-  return failedRequest(request, why.filter((part) => part !== "").join(": "), diagnosis, error);
+  const [firstLine = ""] = isUnparsedErrorResponse ? [] : message.split("\n");
+  const reasonParts = [
+    code === undefined || isUnparsedErrorResponse ? `status ${String(statusCode)}` : code,
+    firstLine.slice(0, 200),
+  ];
+  return failedRequest(request, reasonParts.filter((part) => part !== "").join(": "), diagnosis, error);
 }
 
-function byCode(code: string): Diagnosis | undefined {
+function diagnoseCode(code: string): Diagnosis | undefined {
   return Object.hasOwn(BY_CODE, code) ? BY_CODE[code] : undefined;
 }
 
-function byStatus(status: number | undefined): Diagnosis | undefined {
+function diagnoseStatus(status: number | undefined): Diagnosis | undefined {
   if (status === undefined) return undefined;
   if (status >= 500) return RETRY;
   return BY_STATUS[status] ?? { fault: "Unexpected", advice: "look up this code in the Blob service's documentation" };

@@ -4,7 +4,7 @@ import { JobError } from "./job-error.ts";
 import { failedRequest, type Diagnosis } from "./store-diagnosis.ts";
 
 /** The webhook of Microsoft Entra Workload ID sets these in a pod. */
-const VARIABLES = ["AZURE_CLIENT_ID", "AZURE_TENANT_ID", "AZURE_FEDERATED_TOKEN_FILE"] as const;
+const REQUIRED_VARIABLES = ["AZURE_CLIENT_ID", "AZURE_TENANT_ID", "AZURE_FEDERATED_TOKEN_FILE"] as const;
 
 const REFUSED: Diagnosis = {
   fault: "AccessDenied",
@@ -18,7 +18,7 @@ const UNREACHABLE: Diagnosis = {
 
 /** A credential that exchanges the token of the pod's ServiceAccount for access tokens. Its failures are StoreErrors. */
 export function azureIdentity(network: AzureNetwork): TokenCredential {
-  const missing = VARIABLES.filter((name) => !process.env[name]);
+  const missing = REQUIRED_VARIABLES.filter((name) => !process.env[name]);
   if (missing.length > 0) {
     throw new JobError(
       "StoreRefused",
@@ -36,9 +36,9 @@ export function azureIdentity(network: AzureNetwork): TokenCredential {
       credential.getToken(scopes, options).catch((error: unknown) => {
         const message = error instanceof Error ? error.message : String(error);
         // Entra ID gives every refusal such a code. The rest of its message holds IDs that differ at every attempt.
-        const refusal = /AADSTS\d+: .*?(?= Trace ID:|\r|\n|$)/.exec(message)?.[0];
-        const request = { description: "Microsoft Entra ID", doing: "requesting an access token" };
-        throw failedRequest(request, refusal ?? message, refusal === undefined ? UNREACHABLE : REFUSED, error);
+        const entraError = /AADSTS\d+: .*?(?= Trace ID:|\r|\n|$)/.exec(message)?.[0];
+        const request = { description: "Microsoft Entra ID", operation: "requesting an access token" };
+        throw failedRequest(request, entraError ?? message, entraError === undefined ? UNREACHABLE : REFUSED, error);
       }),
   };
 }

@@ -12,8 +12,8 @@ import {
   type ObjectStore,
   type StoredObject,
 } from "./object-store.ts";
-import { alreadyExists, exactRange } from "./store-diagnosis.ts";
-import { withRetries, type RetryWorld } from "./store-retries.ts";
+import { alreadyExists, requireExactLength } from "./store-diagnosis.ts";
+import { withRetries, type RetryDependencies } from "./store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "./upload-parts.ts";
 
 /** The metadata entry by which a retry recognizes the blob that its own first attempt has committed. */
@@ -34,9 +34,9 @@ export class AzureStore implements ObjectStore {
   readonly #container: ContainerClient;
   readonly #agent: Agent;
   readonly #limits: PartLimits;
-  readonly #world: RetryWorld;
+  readonly #dependencies: RetryDependencies;
 
-  constructor(options: AzureOptions, world: RetryWorld) {
+  constructor(options: AzureOptions, dependencies: RetryDependencies) {
     const { account, container, credential, endpoint = `https://${account}.blob.core.windows.net` } = options;
     // The rest of such a URL may be a SAS token, so the message leaves it out.
     if (!/^https?:\/\/[^/?#@]+(?:\/[^?#]*)?$/.test(endpoint))
@@ -45,7 +45,7 @@ export class AzureStore implements ObjectStore {
     this.description = `container ${container} at ${service}`;
     this.#agent = azureAgent(service, options);
     this.#limits = options;
-    this.#world = world;
+    this.#dependencies = dependencies;
     // The SDK passes `agent` to its HTTP pipeline, although the options' type omits it.
     const pipeline = { agent: this.#agent, retryOptions: { maxTries: 1 } };
     const signer =
@@ -60,14 +60,14 @@ export class AzureStore implements ObjectStore {
     const uploadId = randomBytes(12).toString("hex");
     const parts = new UploadParts(source, this.#limits);
     const blocks =
-      source.size === 0 ? [] : await parts.send((part) => this.#stage(blob, uploadId, part), this.#world.log);
+      source.size === 0 ? [] : await parts.send((part) => this.#stage(blob, uploadId, part), this.#dependencies.log);
     await this.#request(`completing ${key}`, async (attempt) => {
       const options = { conditions: { ifNoneMatch: "*" }, metadata: { [UPLOAD_ID]: uploadId } };
       try {
         await blob.commitBlockList([...blocks], options);
       } catch (error) {
-        const found = attempt === 1 ? undefined : await blob.getProperties().catch(() => undefined);
-        if (found?.metadata?.[UPLOAD_ID] !== uploadId) throw error;
+        const properties = attempt === 1 ? undefined : await blob.getProperties().catch(() => undefined);
+        if (properties?.metadata?.[UPLOAD_ID] !== uploadId) throw error;
       }
     });
     return { parts: parts.count };
@@ -75,13 +75,13 @@ export class AzureStore implements ObjectStore {
 
   read(key: string, position: number, length: number): Promise<Uint8Array> {
     if (length === 0) return Promise.resolve(new Uint8Array());
-    const doing = `reading ${key}`;
-    return this.#request(doing, async () => {
+    const operation = `reading ${key}`;
+    return this.#request(operation, async () => {
       const blob = this.#container.getBlobClient(key);
       const { readableStreamBody: body } = await blob.download(position, length, { maxRetryRequests: 0 });
       // The SDK reports a response that was cut short with an error that has no code.
       const bytes = body === undefined ? undefined : await buffer(body).catch(() => undefined);
-      return exactRange({ description: this.description, doing }, bytes ?? new Uint8Array(), length);
+      return requireExactLength({ description: this.description, operation }, bytes ?? new Uint8Array(), length);
     });
   }
 
@@ -129,17 +129,17 @@ export class AzureStore implements ObjectStore {
   }
 
   /** Returns the block's ID. The IDs of a blob must have one length, and must differ from those of a concurrent upload. */
-  async #stage(blob: BlockBlobClient, uploadId: string, { number, body, doing }: Part): Promise<string> {
+  async #stage(blob: BlockBlobClient, uploadId: string, { number, body, operation }: Part): Promise<string> {
     const id = btoa(`${uploadId}${String(number).padStart(6, "0")}`);
     const options = { transactionalContentMD5: hash("md5", body, "buffer") };
-    await this.#request(doing, () => blob.stageBlock(id, body, body.length, options));
+    await this.#request(operation, () => blob.stageBlock(id, body, body.length, options));
     return id;
   }
 
-  #request<T>(doing: string, request: (attempt: number) => Promise<T>): Promise<T> {
-    return withRetries(this.#world, doing, (attempt) =>
+  #request<T>(operation: string, request: (attempt: number) => Promise<T>): Promise<T> {
+    return withRetries(this.#dependencies, operation, (attempt) =>
       request(attempt).catch((error: unknown) => {
-        throw azureStoreError(error, { description: this.description, doing });
+        throw azureStoreError(error, { description: this.description, operation });
       }),
     );
   }

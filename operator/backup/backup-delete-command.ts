@@ -2,7 +2,7 @@ import { deleteBackup } from "./delete-backup.ts";
 import type { StoreFlags } from "./open-store.ts";
 import type { JobEnvironment } from "./job-result.ts";
 import { runJob } from "./run-job.ts";
-import { storedManifest } from "./stored-manifest.ts";
+import { readStoredManifest } from "./stored-manifest.ts";
 
 /** What `kvorum-operator backup-delete` is told. */
 export interface BackupDeleteFlags extends StoreFlags {
@@ -15,7 +15,7 @@ export interface BackupDeleteFlags extends StoreFlags {
 export function backupDelete(flags: BackupDeleteFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, { log }) => {
     const store = await open();
-    const manifest = flags.backupUid === undefined ? undefined : await storedManifest(store, flags.key);
+    const manifest = flags.backupUid === undefined ? undefined : await readStoredManifest(store, flags.key);
     if (manifest && manifest.backupUID !== flags.backupUid)
       log(`keeping ${flags.key}: it belongs to an earlier EtcdBackup`);
     else await deleteBackup(store, flags.key);

@@ -1,12 +1,12 @@
 import { readCatalogs } from "./archive/catalog.ts";
 import { windowsOf } from "./archive/coverage.ts";
-import { findLatest } from "./find-latest.ts";
+import { findLatestBackup } from "./find-latest.ts";
 import type { StoreFlags } from "./open-store.ts";
 import type { JobEnvironment } from "./job-result.ts";
 import { runJob } from "./run-job.ts";
 
 /** The result has to fit into a termination message. */
-const CAUSE_LENGTH_MAX = 500;
+const MAX_CAUSE_LENGTH = 500;
 
 /** What `kvorum-operator backup-find` is told. */
 export interface BackupFindFlags extends StoreFlags {
@@ -19,13 +19,13 @@ export interface BackupFindFlags extends StoreFlags {
 export function backupFind(flags: BackupFindFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, { log }) => {
     const store = await open();
-    const { manifest, others, skipped } = await findLatest(store, flags, log);
+    const { manifest, others, skipped } = await findLatestBackup(store, flags, log);
     const { key, sha256, revision, clusterID, clusterUID, completedAt } = manifest;
     // Credentials that may read only the backups are enough for a restore.
     const catalogs = await readCatalogs(store, { ...flags, clusterUid: clusterUID }).catch(() => []);
     const catalog = catalogs.find(({ timeline }) => timeline.clusterId === clusterID);
     const archivedRevision = catalog && windowsOf(catalog).findLast(({ last }) => last > revision)?.last;
-    const cause = skipped.at(-1)?.slice(0, CAUSE_LENGTH_MAX);
+    const cause = skipped.at(-1)?.slice(0, MAX_CAUSE_LENGTH);
     return {
       ok: true,
       command: "backup-find",

@@ -1,9 +1,9 @@
 import { currentRevision, isCertificateRefusal, isLoginRefusal } from "../etcd/external-etcd.ts";
 import type { ClientTls, UserLogin } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/archive-schema.ts";
-import { placeOfSnapshotKey } from "../types/backup-layout.ts";
-import { JobError, jobErrorOf } from "./job-error.ts";
-import { uriOf, type StoreFlags } from "./open-store.ts";
+import { parseSnapshotKey } from "../types/backup-layout.ts";
+import { JobError, toJobError } from "./job-error.ts";
+import { objectUri, type StoreFlags } from "./open-store.ts";
 import type { JobEnvironment } from "./job-result.ts";
 import { runJob } from "./run-job.ts";
 import { takeBackup } from "./take-backup.ts";
@@ -37,23 +37,23 @@ export interface BackupUploadFlags extends StoreFlags {
 
 /** Takes one backup. */
 export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironment): Promise<number> {
-  return runJob(flags, environment, async (open, world) => {
+  return runJob(flags, environment, async (open, dependencies) => {
     const { key, backup, backupUid, clusterUid, clusterId, workFolder, peerPort, alone: isAlone = false } = flags;
     const { external = false } = flags;
-    const place = placeOfSnapshotKey(key);
-    if (!place || place.backup !== backup || place.clusterUid !== clusterUid) {
-      const form = `NAMESPACE/CLUSTER/${clusterUid}/${backup}/snapshot.db`;
-      throw new JobError("InvalidArguments", `--key=${key}: the key of this backup must have the form ${form}`);
+    const location = parseSnapshotKey(key);
+    if (!location || location.backup !== backup || location.clusterUid !== clusterUid) {
+      const expectedKey = `NAMESPACE/CLUSTER/${clusterUid}/${backup}/snapshot.db`;
+      throw new JobError("InvalidArguments", `--key=${key}: the key of this backup must have the form ${expectedKey}`);
     }
     if (flags.endpoints.length === 0 && flags.dataDir === undefined && !flags.fromArchive)
       throw new JobError("InvalidArguments", "--endpoint: specify at least one endpoint");
     const endpoints = flags.endpoints.map((endpoint) => ({
       endpoint,
-      ...(!external && { peerUrl: peerUrlOf(endpoint, peerPort) }),
+      ...(!external && { peerUrl: toPeerUrl(endpoint, peerPort) }),
     }));
     const credentials = { ...(flags.tls && { tls: flags.tls }), ...(flags.user && { user: flags.user }) };
     const manifest = await takeBackup({
-      place,
+      location,
       backupUid,
       endpoints,
       dataFolder: flags.dataDir,
@@ -64,26 +64,26 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       store: await open(),
       keyFile: flags.encryptionKeyFile,
       workFolder,
-      world,
+      dependencies,
     }).catch((error: unknown) => {
-      throw external ? ofExternal(error) : error;
+      throw external ? toExternalEtcdError(error) : error;
     });
     const sourceRevision = external ? await currentRevision(flags.endpoints, credentials) : undefined;
     // A recipient may have two thousand characters, more than is left in a container's last words.
-    const { encryptedFor: _, ...told } = manifest;
+    const { encryptedFor: _, ...reportedFields } = manifest;
     return {
       ok: true,
       command: "backup-upload",
-      ...told,
-      uri: uriOf(flags, key),
+      ...reportedFields,
+      uri: objectUri(flags, key),
       ...(sourceRevision !== undefined && { sourceRevision }),
     };
   });
 }
 
 /** Another attempt with the same credentials would be refused too. */
-function ofExternal(error: unknown): unknown {
-  const { code, message } = jobErrorOf(error);
+function toExternalEtcdError(error: unknown): unknown {
+  const { code, message } = toJobError(error);
   if (code === "NoHealthyMember" && isCertificateRefusal(message)) {
     const fields =
       "tlsSecretRef with the etcd's CA, tlsServerName with a name in its certificate, or insecureSkipTLSVerify";
@@ -95,6 +95,6 @@ function ofExternal(error: unknown): unknown {
 }
 
 /** On the same host as the client URL, and as secure. */
-function peerUrlOf(endpoint: string, peerPort: number): string {
+function toPeerUrl(endpoint: string, peerPort: number): string {
   return `${endpoint.replace(/:\d+\/?$/, "")}:${String(peerPort)}`;
 }

@@ -13,10 +13,10 @@ export interface BackupVerifyFlags extends StoreFlags {
 
 /** Reads one stored snapshot to its end and compares it with its manifest. */
 export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironment): Promise<number> {
-  return runJob(flags, environment, async (open, world) => {
+  return runJob(flags, environment, async (open, dependencies) => {
     const { key, sha256, encryptionKeyFile: keyFile, workFolder, keepFolder } = flags;
     const store = await open();
-    const verified = await verifyBackup({ store, key, sha256, keyFile, workFolder, keepFolder, world });
+    const verified = await verifyBackup({ store, key, sha256, keyFile, workFolder, keepFolder, dependencies });
     const { facts, manifest } = verified;
     return {
       ok: true,

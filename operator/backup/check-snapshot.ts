@@ -4,7 +4,7 @@ import { hasTrailer, verifyTrailer } from "../../server/snapshot/snapshot-file.t
 import { SnapshotError } from "../../server/snapshot/snapshot-error.ts";
 import { fileDigest } from "./file-digest.ts";
 import { JobError } from "./job-error.ts";
-import { snapshotFacts, type SnapshotFacts } from "./snapshot-facts.ts";
+import { readSnapshotFacts, type SnapshotFacts } from "./snapshot-facts.ts";
 
 /** What is known of a snapshot before it is looked at. */
 export interface ExpectedSnapshot {
@@ -31,7 +31,7 @@ export interface CheckedSnapshot {
 export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): Promise<Omit<CheckedSnapshot, "facts">> {
   const [sizeBytes, sha256] = [await file.size(), await fileDigest(file)];
   if (expected.sha256 === undefined || sha256 === expected.sha256) return { sizeBytes, sha256 };
-  throw damaged(expected.name, `its SHA-256 is ${sha256}, expected ${expected.sha256}`);
+  throw corruptSnapshotError(expected.name, `its SHA-256 is ${sha256}, expected ${expected.sha256}`);
 }
 
 /**
@@ -40,7 +40,7 @@ export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): P
  */
 export async function checkContent(
   file: DiskFile,
-  { name, facts: wanted = {} }: ExpectedSnapshot,
+  { name, facts: expectedFacts = {} }: ExpectedSnapshot,
 ): Promise<SnapshotFacts> {
   const sizeBytes = await file.size();
   if (!(await BboltReader.isDatabase(file))) {
@@ -48,23 +48,24 @@ export async function checkContent(
   }
   if (!hasTrailer(sizeBytes)) {
     const advice = 'either it is truncated or it was not created by "etcdctl snapshot save", so it cannot be verified';
-    throw damaged(name, `it has ${String(sizeBytes)} bytes and no trailing hash; ${advice}`);
+    throw corruptSnapshotError(name, `it has ${String(sizeBytes)} bytes and no trailing hash; ${advice}`);
   }
   try {
     await verifyTrailer(file);
-    const facts = await snapshotFacts(file);
-    for (const [fact, value] of Object.entries(wanted)) {
-      const found = facts[fact as keyof SnapshotFacts];
-      if (found !== value) throw damaged(name, `its ${fact} is ${String(found)}, expected ${String(value)}`);
+    const facts = await readSnapshotFacts(file);
+    for (const [fact, value] of Object.entries(expectedFacts)) {
+      const actual = facts[fact as keyof SnapshotFacts];
+      if (actual !== value)
+        throw corruptSnapshotError(name, `its ${fact} is ${String(actual)}, expected ${String(value)}`);
     }
     return facts;
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
-    throw damaged(name, error.message.replace(`snapshot ${error.file}: `, ""), error);
+    throw corruptSnapshotError(name, error.message.replace(`snapshot ${error.file}: `, ""), error);
   }
 }
 
 /** What is to be said of a backup that is not what was stored. */
-export function damaged(name: string, reason: string, cause?: Error): JobError {
+export function corruptSnapshotError(name: string, reason: string, cause?: Error): JobError {
   return new JobError("Damaged", `${name} is corrupt: ${reason}; use another backup`, { cause });
 }

@@ -1,8 +1,8 @@
 import { identityToRecipient } from "age-encryption";
 import { awaitMounted } from "./await-mounted.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
-import { mountedText } from "./mounted-text.ts";
+import type { JobDependencies } from "./job-world.ts";
+import { readMountedText } from "./mounted-text.ts";
 
 /** What snapshots are encrypted with and opened by. */
 export interface EncryptionKeys {
@@ -15,8 +15,8 @@ export interface EncryptionKeys {
 }
 
 /** Reads the file that `age-keygen` writes: an identity a line, and comments. */
-export async function encryptionKeys(world: JobWorld, file: string): Promise<EncryptionKeys> {
-  const text = await awaitMounted(world, file, () => mountedText(world.disk, file));
+export async function encryptionKeys(dependencies: JobDependencies, file: string): Promise<EncryptionKeys> {
+  const text = await awaitMounted(dependencies, file, () => readMountedText(dependencies.disk, file));
   if (text === undefined) {
     const advice = "create the Secret named in the store's spec.encryption.keySecretRef, with the key key.txt";
     throw new JobError("ReferenceNotFound", `the backup encryption key is missing: ${advice}`);

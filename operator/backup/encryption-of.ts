@@ -2,19 +2,19 @@ import type { DiskFile } from "../../server/ports/disk.ts";
 
 const AGE_MAGIC = "age-encryption.org/";
 /** What every file in the age format begins with, and what follows if a passphrase opens it. */
-const OPENING = `${AGE_MAGIC}v1\n`;
-const PASSPHRASE = `${OPENING}-> scrypt `;
+const AGE_HEADER = `${AGE_MAGIC}v1\n`;
+const PASSPHRASE_HEADER = `${AGE_HEADER}-> scrypt `;
 /** What one begins with that was made into text. */
-const ARMOR = "-----BEGIN AGE ENCRYPTED FILE-----";
+const ARMOR_HEADER = "-----BEGIN AGE ENCRYPTED FILE-----";
 /** As much of a file as tells them apart. */
-const START_BYTES = 64;
+const HEADER_BYTES = 64;
 
 /** How a file is encrypted, whoever did it; undefined if it is not. */
-export async function encryptionOf(file: DiskFile): Promise<"Keys" | "Passphrase" | "Armored" | undefined> {
-  const start = new TextDecoder().decode(await file.read(0, START_BYTES));
-  if (start.startsWith(PASSPHRASE)) return "Passphrase";
-  if (start.startsWith(OPENING)) return "Keys";
-  return start.startsWith(ARMOR) ? "Armored" : undefined;
+export async function detectEncryption(file: DiskFile): Promise<"Keys" | "Passphrase" | "Armored" | undefined> {
+  const header = new TextDecoder().decode(await file.read(0, HEADER_BYTES));
+  if (header.startsWith(PASSPHRASE_HEADER)) return "Passphrase";
+  if (header.startsWith(AGE_HEADER)) return "Keys";
+  return header.startsWith(ARMOR_HEADER) ? "Armored" : undefined;
 }
 
 /** Whether the bytes start with the header of any version of the age format. */

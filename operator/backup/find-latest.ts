@@ -2,11 +2,11 @@ import { FROM_ARCHIVE_FOLDER } from "../types/backup-layout.ts";
 import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
 import { finalBackupName } from "../types/names.ts";
 import { JobError } from "./job-error.ts";
-import { listBackups, manifestOf, skipCause, type ListedBackup } from "./list-backups.ts";
+import { listBackups, usableManifest, skipCause, type ListedBackup } from "./list-backups.ts";
 import type { ObjectStore } from "./object-store.ts";
 
 /** Other clusters of the same name that are told of; whoever has more has to look for himself. */
-const OTHERS_MAX = 5;
+const MAX_OTHER_CLUSTERS = 5;
 
 /** Whose backups are looked through. */
 export interface BackedUpCluster {
@@ -29,29 +29,35 @@ export interface LatestBackup {
  * It ignores the backup of a volume, whose member may have stopped long before. It skips an unreadable backup only if that
  * is older than the result.
  */
-export async function findLatest(
+export async function findLatestBackup(
   store: ObjectStore,
   { namespace, cluster, clusterUid }: BackedUpCluster,
   log: (line: string) => void,
 ): Promise<LatestBackup> {
   const backups = await listBackups(store, `${namespace}/${cluster}/`);
   const usable = backups.flatMap((backup) => {
-    const manifest = manifestOf(backup);
+    const manifest = usableManifest(backup);
     return manifest && !mayBeStale(manifest) ? [{ ...backup, manifest }] : [];
   });
-  const isWanted = ({ place }: ListedBackup): boolean => place.clusterUid === (clusterUid ?? place.clusterUid);
-  const found = usable.filter(isWanted).toSorted((a, b) => (isLater(a.manifest, b.manifest) ? -1 : 1))[0];
+  const matchesCluster = ({ location }: ListedBackup): boolean =>
+    location.clusterUid === (clusterUid ?? location.clusterUid);
+  const latest = usable.filter(matchesCluster).toSorted((a, b) => (isLater(a.manifest, b.manifest) ? -1 : 1))[0];
   const skipped = backups
-    .filter((backup) => !manifestOf(backup) && isWanted(backup) && backup.place.clusterUid !== FROM_ARCHIVE_FOLDER)
+    .filter(
+      (backup) =>
+        !usableManifest(backup) && matchesCluster(backup) && backup.location.clusterUid !== FROM_ARCHIVE_FOLDER,
+    )
     .toSorted((a, b) => storedMs(a) - storedMs(b));
   for (const backup of skipped) log(`skipped: ${skipCause(backup)}`);
   // A snapshot without a manifest may still be uploading.
-  const newer = skipped.findLast((backup) => backup.content && (!found || storedMs(backup) >= storedMs(found)));
-  if (newer) throw unreadable(newer, found);
-  const uids = [...new Set(usable.map(({ place }) => place.clusterUid))];
-  if (!found) throw nothing(store, { namespace, cluster, clusterUid }, uids);
-  const others = uids.filter((uid) => uid !== found.manifest.clusterUID).slice(0, OTHERS_MAX);
-  return { manifest: found.manifest, others, skipped: skipped.map(skipCause) };
+  const newerUnreadable = skipped.findLast(
+    (backup) => backup.content && (!latest || storedMs(backup) >= storedMs(latest)),
+  );
+  if (newerUnreadable) throw unreadableBackupError(newerUnreadable, latest);
+  const uids = [...new Set(usable.map(({ location }) => location.clusterUid))];
+  if (!latest) throw noBackupError(store, { namespace, cluster, clusterUid }, uids);
+  const others = uids.filter((uid) => uid !== latest.manifest.clusterUID).slice(0, MAX_OTHER_CLUSTERS);
+  return { manifest: latest.manifest, others, skipped: skipped.map(skipCause) };
 }
 
 /** Overwriting a manifest changes its time, so the snapshot's time comes first. */
@@ -59,7 +65,7 @@ function storedMs({ snapshot, manifestFile }: ListedBackup): number {
   return (snapshot ?? manifestFile)?.modifiedMs ?? Infinity;
 }
 
-function unreadable(newest: ListedBackup, older: ListedBackup | undefined): JobError {
+function unreadableBackupError(newest: ListedBackup, older: ListedBackup | undefined): JobError {
   const code = newest.content instanceof JobError ? newest.content.code : "BackupNotFound";
   const advice = older
     ? `. To restore the newest readable backup instead, set source.snapshot.key to ${older.key}`
@@ -75,20 +81,20 @@ function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble 
 
 /** Keys break ties, so that everybody finds the same. */
 function isLater(left: Manifest, right: Manifest): boolean {
-  const ms = Date.parse(left.completedAt) - Date.parse(right.completedAt);
-  return ms > 0 || (ms === 0 && left.key > right.key);
+  const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
+  return differenceMs > 0 || (differenceMs === 0 && left.key > right.key);
 }
 
-function nothing(
+function noBackupError(
   { description }: ObjectStore,
   { namespace, cluster, clusterUid }: BackedUpCluster,
   uids: readonly string[],
 ): JobError {
-  const whose = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
-  const there =
+  const uidSuffix = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
+  const remedy =
     uids.length === 0
       ? "check namespace, clusterName and the store"
-      : `backups exist for the UIDs ${uids.slice(0, OTHERS_MAX).join(", ")}: correct clusterUID, or omit it`;
-  const what = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${whose} was found in ${description}`;
-  return new JobError("BackupNotFound", `${what}; ${there}`);
+      : `backups exist for the UIDs ${uids.slice(0, MAX_OTHER_CLUSTERS).join(", ")}: correct clusterUID, or omit it`;
+  const message = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${uidSuffix} was found in ${description}`;
+  return new JobError("BackupNotFound", `${message}; ${remedy}`);
 }

@@ -2,7 +2,7 @@ import { DiskError } from "../../server/ports/disk-error.ts";
 import { SnapshotError } from "../../server/snapshot/snapshot-error.ts";
 import { SnapshotSourceError } from "../etcd/snapshot-source.ts";
 import type { JobErrorCode } from "../types/job-error-code.ts";
-import { diskWords } from "./disk-words.ts";
+import { diskErrorMessage } from "./disk-words.ts";
 import { StoreError, type StoreFault } from "./object-store.ts";
 
 /** A Job that cannot go on; the message is a sentence for a condition. */
@@ -16,7 +16,7 @@ export class JobError extends Error {
   }
 }
 
-const OF_FAULT = {
+const CODE_BY_FAULT = {
   NotFound: "BackupNotFound",
   AlreadyExists: "BackupExists",
   Archived: "ObjectArchived",
@@ -28,21 +28,21 @@ const OF_FAULT = {
 } as const satisfies Record<StoreFault, JobErrorCode>;
 
 /** Whether a failure concerns one stored object, so that the store's other objects may be readable. */
-export function isAboutObject({ code }: JobError): boolean {
+export function isObjectError({ code }: JobError): boolean {
   return ["Damaged", "Foreign", "BackupNotFound", "ObjectArchived", "KeyNotFound"].includes(code);
 }
 
 /** What a failure means; bugs are `Unexpected`. */
-export function jobErrorOf(error: unknown): JobError {
+export function toJobError(error: unknown): JobError {
   if (error instanceof JobError) return error;
-  if (error instanceof StoreError) return new JobError(OF_FAULT[error.fault], error.message, { cause: error });
+  if (error instanceof StoreError) return new JobError(CODE_BY_FAULT[error.fault], error.message, { cause: error });
   if (error instanceof SnapshotSourceError) return new JobError("NoHealthyMember", error.message, { cause: error });
   if (error instanceof SnapshotError) return new JobError("Damaged", error.message, { cause: error });
   if (error instanceof DiskError) {
     const isFull = error.code === "ENOSPC" || error.code === "EDQUOT";
     if (!isFull) return new JobError("Unexpected", error.message, { cause: error });
     const advice = "free up space on that disk, or enlarge it";
-    return new JobError("NoSpace", `${diskWords(error)}; ${advice}`, { cause: error });
+    return new JobError("NoSpace", `${diskErrorMessage(error)}; ${advice}`, { cause: error });
   }
   return new JobError("Unexpected", error instanceof Error ? error.message : String(error), { cause: error });
 }

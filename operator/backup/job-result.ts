@@ -1,11 +1,11 @@
 import { DiskError } from "../../server/ports/disk-error.ts";
 import type { Disk } from "../../server/ports/disk.ts";
-import { mayPass } from "../types/job-error-code.ts";
+import { isTransientJobError } from "../types/job-error-code.ts";
 import type { FailedResult, JobResult } from "../types/job-result.ts";
 import type { JobError } from "./job-error.ts";
 
 /** kubelet keeps 4096 bytes of a container's last words; the rest of a result takes less than half. */
-const MESSAGE_LENGTH_MAX = 1500;
+const MAX_MESSAGE_LENGTH = 1500;
 
 /** Where kubelet looks for a container's last words unless the pod says otherwise. */
 const TERMINATION_LOG = "/dev/termination-log";
@@ -24,15 +24,15 @@ export async function finishJob(
   { log, resultFile = TERMINATION_LOG }: JobEnvironment,
   result: JobResult,
 ): Promise<number> {
-  await leaveResult(disk, resultFile, result);
+  await writeTerminationMessage(disk, resultFile, result);
   log(JSON.stringify(result));
   return exitCodeOf(result);
 }
 
 /** The result of a failure. */
 export function failedResult({ code, message }: JobError): FailedResult {
-  const short = message.length <= MESSAGE_LENGTH_MAX ? message : `${message.slice(0, MESSAGE_LENGTH_MAX)} …`;
-  return { ok: false, error: { code, message: short, retryable: mayPass(code) } };
+  const truncated = message.length <= MAX_MESSAGE_LENGTH ? message : `${message.slice(0, MAX_MESSAGE_LENGTH)} …`;
+  return { ok: false, error: { code, message: truncated, retryable: isTransientJobError(code) } };
 }
 
 /** Exit codes: done; another try may help; only a person can help. */
@@ -45,7 +45,7 @@ export function exitCodeOf(result: JobResult): number {
 }
 
 /** Leaves a result where kubelet looks for a container's last words; outside of a pod there is no such place. */
-export async function leaveResult(disk: Disk, path: string, result: JobResult): Promise<void> {
+export async function writeTerminationMessage(disk: Disk, path: string, result: JobResult): Promise<void> {
   try {
     const file = await disk.open(path, "existing");
     try {

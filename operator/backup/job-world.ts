@@ -5,7 +5,7 @@ import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../server/ports/disk.ts";
 
 /** What a Job needs of the machine, so that tests can give it another one. */
-export interface JobWorld {
+export interface JobDependencies {
   readonly disk: Disk;
   readonly openMemberStore: (folder: string) => Promise<Store>;
   /** Bytes that can still be written below a folder. */
@@ -18,7 +18,7 @@ export interface JobWorld {
 }
 
 /** The machine that we run on. */
-export function jobWorld(log: (line: string) => void): JobWorld {
+export function createJobDependencies(log: (line: string) => void): JobDependencies {
   return { disk: nodeDisk, openMemberStore, freeBytes, now: () => new Date(), pause: (ms) => sleep(ms), log };
 }
 

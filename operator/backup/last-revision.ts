@@ -6,17 +6,17 @@ import { encodeRevision } from "../../server/backend/revision.ts";
  * The newest revision in a member's store, found by halves: rows are in the order of their revisions, and a store may have
  * many millions of them.
  */
-export async function lastRevision(store: Store): Promise<number> {
-  let [known, beyond] = [0, Number.MAX_SAFE_INTEGER];
-  while (beyond - known > 1) {
-    const middle = known + Math.floor((beyond - known) / 2);
-    if (await hasRowFrom(store, middle)) known = middle;
-    else beyond = middle;
+export async function findLastRevision(store: Store): Promise<number> {
+  let [low, high] = [0, Number.MAX_SAFE_INTEGER];
+  while (high - low > 1) {
+    const middle = low + Math.floor((high - low) / 2);
+    if (await hasRowAtOrAfter(store, middle)) low = middle;
+    else high = middle;
   }
-  return known;
+  return low;
 }
 
-async function hasRowFrom(store: Store, revision: number): Promise<boolean> {
+async function hasRowAtOrAfter(store: Store, revision: number): Promise<boolean> {
   const { to } = bucketRange("key");
   const scan = store.scan({ from: bucketKey("key", encodeRevision(revision, 0, false)), to });
   try {

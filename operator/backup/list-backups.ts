@@ -1,14 +1,14 @@
-import { manifestKey, placeOfSnapshotKey, snapshotBeside, type BackupPlace } from "../types/backup-layout.ts";
+import { manifestKey, parseSnapshotKey, siblingSnapshotKey, type BackupLocation } from "../types/backup-layout.ts";
 import type { Manifest } from "../types/manifest.ts";
-import { isAboutObject, jobErrorOf, JobError } from "./job-error.ts";
+import { isObjectError, toJobError, JobError } from "./job-error.ts";
 import type { ListedObject, ObjectStore } from "./object-store.ts";
-import { storedManifest } from "./stored-manifest.ts";
+import { readStoredManifest } from "./stored-manifest.ts";
 
 /** The folder of one backup. It has a snapshot, a manifest or both. */
 export interface ListedBackup {
   /** The key of its snapshot. */
   readonly key: string;
-  readonly place: BackupPlace;
+  readonly location: BackupLocation;
   readonly snapshot: ListedObject | undefined;
   /** Undefined while the backup is being taken, and after a failed attempt. */
   readonly manifestFile: ListedObject | undefined;
@@ -24,21 +24,21 @@ export async function listBackups(
 ): Promise<readonly ListedBackup[]> {
   const objects = new Map<string, ListedObject>();
   for await (const object of store.list(prefix)) objects.set(object.key, object);
-  const earlier = new Map(known.map((backup) => [backup.key, backup]));
+  const knownByKey = new Map(known.map((backup) => [backup.key, backup]));
   const backups: ListedBackup[] = [];
-  for (const key of new Set([...objects.keys()].map(snapshotBeside))) {
-    const [place, snapshot, manifestFile] = [placeOfSnapshotKey(key), objects.get(key), objects.get(manifestKey(key))];
-    if (!place || (!snapshot && !manifestFile)) continue;
-    const before = earlier.get(key);
-    const isUnchanged = JSON.stringify(before?.manifestFile) === JSON.stringify(manifestFile);
-    const content = isUnchanged ? before?.content : await contentOf(store, key);
-    backups.push({ key, place, snapshot, manifestFile, content });
+  for (const key of new Set([...objects.keys()].map(siblingSnapshotKey))) {
+    const [location, snapshot, manifestFile] = [parseSnapshotKey(key), objects.get(key), objects.get(manifestKey(key))];
+    if (!location || (!snapshot && !manifestFile)) continue;
+    const previous = knownByKey.get(key);
+    const isUnchanged = JSON.stringify(previous?.manifestFile) === JSON.stringify(manifestFile);
+    const content = isUnchanged ? previous?.content : await readManifestOrError(store, key);
+    backups.push({ key, location, snapshot, manifestFile, content });
   }
   return backups;
 }
 
 /** The manifest of a backup that has both of its files. */
-export function manifestOf({ snapshot, content }: ListedBackup): Manifest | undefined {
+export function usableManifest({ snapshot, content }: ListedBackup): Manifest | undefined {
   return snapshot && !(content instanceof JobError) ? content : undefined;
 }
 
@@ -48,12 +48,12 @@ export function skipCause({ key, content }: ListedBackup): string {
   return content ? `${key} is missing` : `${key} has no manifest`;
 }
 
-async function contentOf(store: ObjectStore, key: string): Promise<ListedBackup["content"]> {
+async function readManifestOrError(store: ObjectStore, key: string): Promise<ListedBackup["content"]> {
   try {
-    return await storedManifest(store, key);
+    return await readStoredManifest(store, key);
   } catch (error) {
-    const failure = jobErrorOf(error);
-    if (isAboutObject(failure)) return failure;
+    const failure = toJobError(error);
+    if (isObjectError(failure)) return failure;
     throw error;
   }
 }

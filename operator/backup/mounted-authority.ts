@@ -1,12 +1,16 @@
 import { X509Certificate } from "node:crypto";
 import { awaitMounted } from "./await-mounted.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
-import { mountedText } from "./mounted-text.ts";
+import type { JobDependencies } from "./job-world.ts";
+import { readMountedText } from "./mounted-text.ts";
 
 /** The certificates in PEM that a store's server has to be signed by, out of the file where kubelet has mounted them. */
-export async function mountedAuthority(world: JobWorld, field: "s3" | "azure", file: string): Promise<string> {
-  const text = await awaitMounted(world, file, () => mountedText(world.disk, file));
+export async function readMountedCA(
+  dependencies: JobDependencies,
+  field: "s3" | "azure",
+  file: string,
+): Promise<string> {
+  const text = await awaitMounted(dependencies, file, () => readMountedText(dependencies.disk, file));
   if (text === undefined) {
     const advice = `create the object named in the store's spec.${field}.caCertificateRef, with the key ca.crt`;
     throw new JobError("ReferenceNotFound", `the store's CA certificate is missing: ${advice}`);

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { PROXY_KEYS } from "../types/etcd-backup-store.ts";
 import { awaitMounted } from "./await-mounted.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
-import { mountedText } from "./mounted-text.ts";
+import type { JobDependencies } from "./job-world.ts";
+import { readMountedText } from "./mounted-text.ts";
 import type { StoreProxy } from "./store-agents.ts";
 
 /** How a command is told about its proxy. */
@@ -15,8 +15,8 @@ export interface ProxyFlags {
 }
 
 /** The store's proxy, with the login from the folder where kubelet has mounted its Secret; undefined if it has none. */
-export async function mountedProxy(
-  world: JobWorld,
+export async function readMountedProxy(
+  dependencies: JobDependencies,
   field: "s3" | "azure",
   flags: ProxyFlags,
 ): Promise<StoreProxy | undefined> {
@@ -26,9 +26,9 @@ export async function mountedProxy(
   if (url?.protocol !== "http:" && url?.protocol !== "https:")
     throw new JobError("InvalidArguments", `--${field}-proxy is not a URL: use the form http://host:port`);
   if (folder === undefined) return { url: url.href, noProxy };
-  const login = await awaitMounted(world, folder, async () => {
-    const username = await mountedText(world.disk, join(folder, PROXY_KEYS.username));
-    const password = await mountedText(world.disk, join(folder, PROXY_KEYS.password));
+  const login = await awaitMounted(dependencies, folder, async () => {
+    const username = await readMountedText(dependencies.disk, join(folder, PROXY_KEYS.username));
+    const password = await readMountedText(dependencies.disk, join(folder, PROXY_KEYS.password));
     return username === undefined || password === undefined ? undefined : { username, password };
   });
   if (!login) {

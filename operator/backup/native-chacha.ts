@@ -4,7 +4,7 @@ const [CIPHER, TAG_BYTES] = ["chacha20-poly1305", 16] as const;
 
 /** Seals or opens one message. A sealed message is the ciphertext followed by its tag. */
 export interface MessageCipher {
-  encrypt(plain: Uint8Array): Uint8Array;
+  encrypt(plaintext: Uint8Array): Uint8Array;
   /** Throws if the message has been changed. */
   decrypt(sealed: Uint8Array): Uint8Array;
 }
@@ -16,16 +16,16 @@ export interface MessageCipher {
 export function chacha20poly1305(key: Uint8Array, nonce: Uint8Array): MessageCipher {
   const options = { authTagLength: TAG_BYTES };
   return {
-    encrypt: (plain) => {
+    encrypt: (plaintext) => {
       const cipher = createCipheriv(CIPHER, key, nonce, options);
-      return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
+      return Buffer.concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()]);
     },
     decrypt: (sealed) => {
       if (sealed.length < TAG_BYTES) throw new Error("the ciphertext is shorter than its tag");
       const decipher = createDecipheriv(CIPHER, key, nonce, options).setAuthTag(sealed.subarray(-TAG_BYTES));
-      const plain = decipher.update(sealed.subarray(0, -TAG_BYTES));
+      const plaintext = decipher.update(sealed.subarray(0, -TAG_BYTES));
       decipher.final();
-      return plain;
+      return plaintext;
     },
   };
 }

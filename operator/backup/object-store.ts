@@ -58,7 +58,7 @@ export interface ObjectStore {
 }
 
 /** The bytes of something small as a source. */
-export function sourceOf(bytes: Uint8Array): ObjectSource {
+export function bytesSource(bytes: Uint8Array): ObjectSource {
   return {
     size: bytes.length,
     read: (position, length) => Promise.resolve(bytes.subarray(position, position + length)),

@@ -4,10 +4,10 @@ import { awaitMounted } from "./await-mounted.ts";
 import { azureIdentity } from "./azure-identity.ts";
 import { AzureStore } from "./azure-store.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
-import { mountedAuthority } from "./mounted-authority.ts";
-import { mountedProxy } from "./mounted-proxy.ts";
-import { mountedText } from "./mounted-text.ts";
+import type { JobDependencies } from "./job-world.ts";
+import { readMountedCA } from "./mounted-authority.ts";
+import { readMountedProxy } from "./mounted-proxy.ts";
+import { readMountedText } from "./mounted-text.ts";
 
 /** The flags that describe a store in Azure. */
 export interface AzureFlags {
@@ -22,20 +22,27 @@ export interface AzureFlags {
 }
 
 /** Opens a container with the settings and the mounted files that the flags name. */
-export async function openAzureStore(container: string, flags: AzureFlags, world: JobWorld): Promise<AzureStore> {
+export async function openAzureStore(
+  container: string,
+  flags: AzureFlags,
+  dependencies: JobDependencies,
+): Promise<AzureStore> {
   const { azureAccount: account, azureEndpoint: endpoint, azureCredentialsFolder: folder, azureCaFile } = flags;
   if (account === undefined) throw new JobError("InvalidArguments", "a store in Azure needs --azure-account");
   const proxy = { url: flags.azureProxy, noProxy: flags.azureNoProxy, folder: flags.azureProxyCredentialsFolder };
   const network = {
-    ca: azureCaFile === undefined ? undefined : await mountedAuthority(world, "azure", azureCaFile),
-    proxy: await mountedProxy(world, "azure", proxy),
+    ca: azureCaFile === undefined ? undefined : await readMountedCA(dependencies, "azure", azureCaFile),
+    proxy: await readMountedProxy(dependencies, "azure", proxy),
   };
-  const credential = folder === undefined ? azureIdentity(network) : { accountKey: await mountedKey(world, folder) };
-  return new AzureStore({ account, container, endpoint, credential, ...network }, world);
+  const credential =
+    folder === undefined ? azureIdentity(network) : { accountKey: await readMountedAccountKey(dependencies, folder) };
+  return new AzureStore({ account, container, endpoint, credential, ...network }, dependencies);
 }
 
-async function mountedKey(world: JobWorld, folder: string): Promise<string> {
-  const key = await awaitMounted(world, folder, () => mountedText(world.disk, join(folder, AZURE_ACCOUNT_KEY)));
+async function readMountedAccountKey(dependencies: JobDependencies, folder: string): Promise<string> {
+  const key = await awaitMounted(dependencies, folder, () =>
+    readMountedText(dependencies.disk, join(folder, AZURE_ACCOUNT_KEY)),
+  );
   if (key === undefined) {
     const advice = `create the Secret named in the store's spec.azure.credentialsSecretRef, with the key ${AZURE_ACCOUNT_KEY}`;
     throw new JobError("ReferenceNotFound", `the store's credentials are missing: ${advice}`);

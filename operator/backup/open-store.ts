@@ -1,11 +1,11 @@
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
+import type { JobDependencies } from "./job-world.ts";
 import type { ObjectStore } from "./object-store.ts";
-import { mountedAuthority } from "./mounted-authority.ts";
-import { mountedProxy } from "./mounted-proxy.ts";
+import { readMountedCA } from "./mounted-authority.ts";
+import { readMountedProxy } from "./mounted-proxy.ts";
 import type { AzureFlags } from "./open-azure-store.ts";
 import { PrefixedStore } from "./prefixed-store.ts";
-import { mountedCredentials } from "./s3-credentials.ts";
+import { readMountedCredentials } from "./s3-credentials.ts";
 import type { S3Options } from "./s3-store.ts";
 import type { StoreNetwork } from "./store-agents.ts";
 import { VolumeStore } from "./volume-store.ts";
@@ -32,25 +32,25 @@ export interface StoreFlags extends AzureFlags {
 }
 
 /** The store that a command works on. Keys are below the prefix. Throws a JobError for what cannot be one. */
-export async function openStore(flags: StoreFlags, world: JobWorld): Promise<ObjectStore> {
+export async function openStore(flags: StoreFlags, dependencies: JobDependencies): Promise<ObjectStore> {
   const [, folder] = /^file:\/\/(\/.*)$/.exec(flags.store) ?? [];
-  if (folder !== undefined) return new VolumeStore(world.disk, folder);
+  if (folder !== undefined) return new VolumeStore(dependencies.disk, folder);
   const [, scheme, name, path = ""] = /^(s3|az):\/\/([^/]+)(\/.*)?$/.exec(flags.store) ?? [];
   if (name === undefined) {
-    const forms = "s3://bucket/prefix, az://container/prefix or file:///directory";
-    throw new JobError("InvalidArguments", `--store=${flags.store}: use ${forms}`);
+    const validFormats = "s3://bucket/prefix, az://container/prefix or file:///directory";
+    throw new JobError("InvalidArguments", `--store=${flags.store}: use ${validFormats}`);
   }
   const open = scheme === "s3" ? openS3Store : (await import("./open-azure-store.ts")).openAzureStore;
-  const store = await open(name, flags, world);
+  const store = await open(name, flags, dependencies);
   const prefix = path.split("/").filter((segment) => segment !== "");
   return prefix.length === 0 ? store : new PrefixedStore(store, `${prefix.join("/")}/`);
 }
 
-async function openS3Store(bucket: string, flags: StoreFlags, world: JobWorld): Promise<ObjectStore> {
+async function openS3Store(bucket: string, flags: StoreFlags, dependencies: JobDependencies): Promise<ObjectStore> {
   const { s3CaFile } = flags;
-  const ca = s3CaFile === undefined ? undefined : await mountedAuthority(world, "s3", s3CaFile);
+  const ca = s3CaFile === undefined ? undefined : await readMountedCA(dependencies, "s3", s3CaFile);
   const proxy = { url: flags.s3Proxy, noProxy: flags.s3NoProxy, folder: flags.s3ProxyCredentialsFolder };
-  const network = { ca, proxy: await mountedProxy(world, "s3", proxy) };
+  const network = { ca, proxy: await readMountedProxy(dependencies, "s3", proxy) };
   // The SDK takes longer to load than a small backup to store.
   const { S3Store } = await import("./s3-store.ts");
   return new S3Store(
@@ -59,26 +59,26 @@ async function openS3Store(bucket: string, flags: StoreFlags, world: JobWorld): 
       endpoint: flags.s3Endpoint,
       region: flags.s3Region,
       forcePathStyle: flags.s3ForcePathStyle ?? false,
-      credentials: await credentialsOf(flags, network, world),
+      credentials: await resolveS3Credentials(flags, network, dependencies),
       ...network,
     },
-    world,
+    dependencies,
   );
 }
 
 /** Undefined if the SDK is to find them. */
-async function credentialsOf(
+async function resolveS3Credentials(
   { s3CredentialsFolder, s3StsEndpoint, s3TokenFile }: StoreFlags,
   network: StoreNetwork,
-  world: JobWorld,
+  dependencies: JobDependencies,
 ): Promise<S3Options["credentials"]> {
-  if (s3CredentialsFolder !== undefined) return mountedCredentials(world, s3CredentialsFolder);
+  if (s3CredentialsFolder !== undefined) return readMountedCredentials(dependencies, s3CredentialsFolder);
   if (s3StsEndpoint === undefined || s3TokenFile === undefined) return undefined;
   const { tokenCredentials } = await import("./token-credentials.ts");
-  return tokenCredentials(world.disk, { stsEndpoint: s3StsEndpoint, tokenFile: s3TokenFile, ...network });
+  return tokenCredentials(dependencies.disk, { stsEndpoint: s3StsEndpoint, tokenFile: s3TokenFile, ...network });
 }
 
 /** Where an object is, for people and other tools: `s3://bucket/prefix/key` or `file:///folder/key`. */
-export function uriOf({ store }: StoreFlags, key: string): string {
+export function objectUri({ store }: StoreFlags, key: string): string {
   return `${store.replace(/(?<!\/)\/+$/, "")}/${key}`;
 }

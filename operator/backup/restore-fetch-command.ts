@@ -23,21 +23,21 @@ export interface RestoreFetchFlags extends StoreFlags {
 
 /** Fills the volume of a new cluster's first member with a stored snapshot. */
 export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvironment): Promise<number> {
-  return runJob(flags, environment, async (open, world) => {
+  return runJob(flags, environment, async (open, dependencies) => {
     const { key, sha256, dataDir, clusterUid, seedPod, pod, peerHostSuffix, peerPort } = flags;
     if (pod !== seedPod) {
-      world.log(`${pod} is not the seed pod ${seedPod}: it will receive its data from the cluster`);
+      dependencies.log(`${pod} is not the seed pod ${seedPod}: it will receive its data from the cluster`);
       return { ok: true, command: "restore-fetch", outcome: "NotSeed" };
     }
     const peerUrl = `http://${pod}.${peerHostSuffix}:${String(peerPort)}`;
     const member = { name: pod, peerUrl };
     const keyFile = flags.encryptionKeyFile;
-    const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, world };
+    const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, dependencies };
     const outcome = await (flags.replace === true
       ? prepareReplacement(options, flags.seenRevision)
       : restoreFetch(options));
     if (outcome.kind === "Owned") {
-      world.log(`the volume at ${dataDir} already belongs to a member: leaving it unchanged`);
+      dependencies.log(`the volume at ${dataDir} already belongs to a member: leaving it unchanged`);
       return { ok: true, command: "restore-fetch", outcome: "Owned" };
     }
     return { ok: true, command: "restore-fetch", outcome: "Restored", ...outcome.marker };

@@ -6,13 +6,13 @@ import { restoreSnapshot } from "../../server/volume/restore-snapshot.ts";
 import { restoreSpaceBytes } from "../types/restore-space.ts";
 import type { RestoredMarker } from "../types/restored-marker.ts";
 import type { CheckedSnapshot, ExpectedSnapshot } from "./check-snapshot.ts";
-import { fetchStored } from "./fetch-stored.ts";
+import { fetchStoredSnapshot } from "./fetch-stored.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
+import type { JobDependencies } from "./job-world.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 import { RestoreVolume } from "./restore-volume.ts";
-import { storedManifest } from "./stored-manifest.ts";
-import { anotherBackup, expectationOf, missing } from "./verify-backup.ts";
+import { readStoredManifest } from "./stored-manifest.ts";
+import { wrongBackupError, expectationsFromManifest, backupNotFoundError } from "./verify-backup.ts";
 
 export interface RestoreFetchOptions {
   /** The store is not opened for a volume in which there is nothing to do. */
@@ -31,7 +31,7 @@ export interface RestoreFetchOptions {
   readonly aboveRevision?: number;
   /** How much further than the snapshot they begin at least. */
   readonly bump?: number;
-  readonly world: JobWorld;
+  readonly dependencies: JobDependencies;
 }
 
 /** `Restored`: now or by an earlier run. `Owned`: a member has the volume already, and it is left alone. */
@@ -43,43 +43,46 @@ export type RestoreOutcome =
  * as it was; an end in the middle is begun anew by the next run, and one that is done is not done again.
  */
 export async function restoreFetch(options: RestoreFetchOptions): Promise<RestoreOutcome> {
-  const { key, clusterUid, world } = options;
-  const volume = new RestoreVolume(world.disk, options.dataFolder);
-  const found = await volume.look(clusterUid, key);
-  if (found.kind !== "Free") return found;
+  const { key, clusterUid, dependencies } = options;
+  const volume = new RestoreVolume(dependencies.disk, options.dataFolder);
+  const volumeState = await volume.inspect(clusterUid, key);
+  if (volumeState.kind !== "Free") return volumeState;
   const store = await options.open();
   const object = await store.head(key);
-  if (!object) throw missing(store, key);
-  const expected = await expectation(store, options);
+  if (!object) throw backupNotFoundError(store, key);
+  const expected = await readExpectedSnapshot(store, options);
   await checkSpace(options, object);
   await volume.begin();
   try {
     const checked = await fetchAndRestore(store, options, object, expected);
-    const marker = markerOf(options, expected.name, checked);
+    const marker = buildMarker(options, expected.name, checked);
     await volume.finish(marker);
-    world.log(`restored revision ${String(marker.revision)} from ${key}`);
+    dependencies.log(`restored revision ${String(marker.revision)} from ${key}`);
     return { kind: "Restored", marker };
   } catch (error) {
-    await volume.undo();
+    await volume.rollBack();
     throw error;
   }
 }
 
-async function expectation(store: ObjectStore, { key, sha256 }: RestoreFetchOptions): Promise<ExpectedSnapshot> {
+async function readExpectedSnapshot(
+  store: ObjectStore,
+  { key, sha256 }: RestoreFetchOptions,
+): Promise<ExpectedSnapshot> {
   const name = `${key} in ${store.description}`;
-  const manifest = await storedManifest(store, key);
+  const manifest = await readStoredManifest(store, key);
   if (!manifest) return { name, sha256 };
-  if (sha256 !== undefined && manifest.sha256 !== sha256) throw anotherBackup(store, key, manifest, sha256);
-  return { name, ...expectationOf(manifest) };
+  if (sha256 !== undefined && manifest.sha256 !== sha256) throw wrongBackupError(store, key, manifest, sha256);
+  return { name, ...expectationsFromManifest(manifest) };
 }
 
 async function checkSpace(
-  { dataFolder: folder, key, world }: RestoreFetchOptions,
+  { dataFolder: folder, key, dependencies }: RestoreFetchOptions,
   { size }: StoredObject,
 ): Promise<void> {
   let existing = folder;
-  while (!(await world.disk.exists(existing))) existing = join(existing, "..");
-  const [free, needed] = [await world.freeBytes(existing), restoreSpaceBytes(size)];
+  while (!(await dependencies.disk.exists(existing))) existing = join(existing, "..");
+  const [free, needed] = [await dependencies.freeBytes(existing), restoreSpaceBytes(size)];
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed for ${key}`;
   throw new JobError(
@@ -94,15 +97,15 @@ async function fetchAndRestore(
   object: StoredObject,
   expected: ExpectedSnapshot,
 ): Promise<CheckedSnapshot> {
-  const { key, clusterUid, member, keyFile, world } = options;
+  const { key, clusterUid, member, keyFile, dependencies } = options;
   const path = RestoreVolume.snapshotPath(options.dataFolder);
-  world.log(`fetching ${key}, ${String(object.size)} bytes`);
-  const checked = await fetchStored({ store, object, path, expected, keyFile, world });
-  world.log(`creating the data directory of ${member.name} from revision ${String(checked.facts.revision)}`);
+  dependencies.log(`fetching ${key}, ${String(object.size)} bytes`);
+  const checked = await fetchStoredSnapshot({ store, object, path, expected, keyFile, dependencies });
+  dependencies.log(`creating the data directory of ${member.name} from revision ${String(checked.facts.revision)}`);
   try {
     await restoreSnapshot({
-      disk: world.disk,
-      openStore: world.openMemberStore,
+      disk: dependencies.disk,
+      openStore: dependencies.openMemberStore,
       file: path,
       folder: dataFolder(options.dataFolder, undefined),
       hasOwnWalFolder: false,
@@ -113,7 +116,7 @@ async function fetchAndRestore(
       },
       // `fetchStored` has verified it.
       skipHashCheck: true,
-      bumpRevision: bumpOf(options, checked),
+      bumpRevision: revisionBump(options, checked),
       random: cryptoRandom,
     });
   } catch (error) {
@@ -124,16 +127,16 @@ async function fetchAndRestore(
   return checked;
 }
 
-function bumpOf({ aboveRevision = 0, bump = 0 }: RestoreFetchOptions, { facts }: CheckedSnapshot): number {
+function revisionBump({ aboveRevision = 0, bump = 0 }: RestoreFetchOptions, { facts }: CheckedSnapshot): number {
   return Math.max(bump, aboveRevision - facts.revision);
 }
 
-function markerOf(
+function buildMarker(
   options: RestoreFetchOptions,
   backup: string,
   { sha256, sizeBytes, facts }: CheckedSnapshot,
 ): RestoredMarker {
-  const { key, clusterUid, member, world } = options;
+  const { key, clusterUid, member, dependencies } = options;
   const checked = { sha256, sizeBytes, facts };
   return {
     clusterUid,
@@ -142,9 +145,9 @@ function markerOf(
     memberName: member.name,
     sha256,
     sizeBytes,
-    revision: facts.revision + bumpOf(options, checked),
+    revision: facts.revision + revisionBump(options, checked),
     compactRevision: facts.compactRevision,
     hashKV: facts.hashKv,
-    restoredAt: world.now().toISOString(),
+    restoredAt: dependencies.now().toISOString(),
   };
 }

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { CREDENTIAL_KEYS } from "../types/etcd-backup-store.ts";
 import { awaitMounted } from "./await-mounted.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
-import { mountedText } from "./mounted-text.ts";
+import type { JobDependencies } from "./job-world.ts";
+import { readMountedText } from "./mounted-text.ts";
 
 /** Who may use a bucket. */
 export interface S3Credentials {
@@ -12,10 +12,10 @@ export interface S3Credentials {
 }
 
 /** The keys of a bucket, out of the folder where kubelet has mounted the store's Secret. */
-export async function mountedCredentials(world: JobWorld, folder: string): Promise<S3Credentials> {
-  const keys = await awaitMounted(world, folder, async () => {
-    const accessKeyId = await mountedText(world.disk, join(folder, CREDENTIAL_KEYS.accessKeyId));
-    const secretAccessKey = await mountedText(world.disk, join(folder, CREDENTIAL_KEYS.secretAccessKey));
+export async function readMountedCredentials(dependencies: JobDependencies, folder: string): Promise<S3Credentials> {
+  const keys = await awaitMounted(dependencies, folder, async () => {
+    const accessKeyId = await readMountedText(dependencies.disk, join(folder, CREDENTIAL_KEYS.accessKeyId));
+    const secretAccessKey = await readMountedText(dependencies.disk, join(folder, CREDENTIAL_KEYS.secretAccessKey));
     return accessKeyId === undefined && secretAccessKey === undefined ? undefined : { accessKeyId, secretAccessKey };
   });
   if (!keys) {

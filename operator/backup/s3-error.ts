@@ -1,7 +1,7 @@
 import {
-  EXISTS,
+  ALREADY_EXISTS,
   failedRequest,
-  GONE,
+  NOT_FOUND,
   networkDiagnoses,
   RETRY,
   type Diagnosis,
@@ -23,11 +23,11 @@ const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store"
 /** By S3's own error codes, which servers share, and by the names that the system and the SDK give. */
 const BY_NAME: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("s3"),
-  NoSuchKey: GONE,
-  NotFound: GONE,
-  NoSuchVersion: GONE,
-  PreconditionFailed: EXISTS,
-  ConditionalRequestConflict: EXISTS,
+  NoSuchKey: NOT_FOUND,
+  NotFound: NOT_FOUND,
+  NoSuchVersion: NOT_FOUND,
+  PreconditionFailed: ALREADY_EXISTS,
+  ConditionalRequestConflict: ALREADY_EXISTS,
   AccessDenied: PERMISSIONS,
   AllAccessDisabled: PERMISSIONS,
   Forbidden: PERMISSIONS,
@@ -86,40 +86,45 @@ const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   // An object that is not there has a code; this may be any web server.
   404: { fault: "Invalid", advice: "check the store's endpoint, bucket and credentials" },
   408: RETRY,
-  412: EXISTS,
+  412: ALREADY_EXISTS,
   429: RETRY,
   507: FULL,
 };
 
 /** What an error of the S3 client means. Errors that came from no server and no network are bugs and stay as they are. */
-export function storeErrorOf(error: unknown, request: StoreRequest): unknown {
+export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   if (!(error instanceof Error)) return error;
-  const { names, status } = signsOf(error);
-  const named = names.find((name) => Object.hasOwn(BY_NAME, name));
-  const diagnosis = named === undefined ? diagnosisOfStatus(status, names) : BY_NAME[named];
+  const { names, status } = errorIdentifiers(error);
+  const knownName = names.find((name) => Object.hasOwn(BY_NAME, name));
+  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : BY_NAME[knownName];
   if (!diagnosis) return error;
-  const why = named ?? (status === undefined ? error.name : `status ${String(status)}`);
-  const said =
-    error.message === "" || error.message === why || error.message === "UnknownError" ? "" : `: ${error.message}`;
+  const reason = knownName ?? (status === undefined ? error.name : `status ${String(status)}`);
+  const messageSuffix =
+    error.message === "" || error.message === reason || error.message === "UnknownError" ? "" : `: ${error.message}`;
   // Google's messages are generic, and it names the cause in this element.
   const { Details } = error as { readonly Details?: unknown };
-  return failedRequest(request, `${why}${said}${typeof Details === "string" ? ` ${Details}` : ""}`, diagnosis, error);
+  return failedRequest(
+    request,
+    `${reason}${messageSuffix}${typeof Details === "string" ? ` ${Details}` : ""}`,
+    diagnosis,
+    error,
+  );
 }
 
-function diagnosisOfStatus(status: number | undefined, names: readonly string[]): Diagnosis | undefined {
+function diagnoseStatus(status: number | undefined, names: readonly string[]): Diagnosis | undefined {
   if (status === undefined) return names.includes("AggregateError") ? RETRY : undefined;
   if (status >= 500) return BY_STATUS[status] ?? RETRY;
   return BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
 }
 
 /** The names that an error goes by, the most telling first, and the status of the answer if there was one. */
-function signsOf(error: Error): { readonly names: readonly string[]; readonly status: number | undefined } {
+function errorIdentifiers(error: Error): { readonly names: readonly string[]; readonly status: number | undefined } {
   const { code, Code, $metadata } = error as {
     readonly code?: unknown;
     readonly Code?: unknown;
     readonly $metadata?: { readonly httpStatusCode?: number };
   };
-  const inner = error.cause instanceof Error ? signsOf(error.cause).names : [];
-  const names = [Code, code, error.name, ...inner].filter((name) => typeof name === "string");
+  const causeNames = error.cause instanceof Error ? errorIdentifiers(error.cause).names : [];
+  const names = [Code, code, error.name, ...causeNames].filter((name) => typeof name === "string");
   return { names, status: $metadata?.httpStatusCode };
 }

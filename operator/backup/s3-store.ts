@@ -1,13 +1,13 @@
 import type { Readable } from "node:stream";
 import { DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command, S3Client } from "@aws-sdk/client-s3";
 import { StoreError, type ListedObject, type ObjectStore, type StoredObject } from "./object-store.ts";
-import { storeErrorOf } from "./s3-error.ts";
+import { s3StoreError } from "./s3-error.ts";
 import type { S3Credentials } from "./s3-credentials.ts";
 import { S3Upload } from "./s3-upload.ts";
 import type { tokenCredentials } from "./token-credentials.ts";
 import { storeAgents, type StoreNetwork } from "./store-agents.ts";
-import { alreadyExists, exactRange } from "./store-diagnosis.ts";
-import { withRetries, type RetryWorld } from "./store-retries.ts";
+import { alreadyExists, requireExactLength } from "./store-diagnosis.ts";
+import { withRetries, type RetryDependencies } from "./store-retries.ts";
 import type { PartLimits } from "./upload-parts.ts";
 
 /** A connection that does not come, or on which nothing moves, is given up and made anew. */
@@ -35,9 +35,9 @@ export class S3Store implements ObjectStore {
   readonly description: string;
   readonly #client: S3Client;
   readonly #options: S3Options;
-  readonly #world: RetryWorld;
+  readonly #dependencies: RetryDependencies;
 
-  constructor(options: S3Options, world: RetryWorld) {
+  constructor(options: S3Options, dependencies: RetryDependencies) {
     const { bucket, endpoint, region, forcePathStyle, credentials } = options;
     this.description = `bucket ${bucket}${endpoint === undefined ? "" : ` at ${endpoint}`}`;
     if (endpoint !== undefined && !/^https?:\/\/[^/]+\/?$/.test(endpoint)) {
@@ -47,7 +47,7 @@ export class S3Store implements ObjectStore {
       );
     }
     this.#options = options;
-    this.#world = world;
+    this.#dependencies = dependencies;
     this.#client = new S3Client({
       ...(endpoint !== undefined && { endpoint }),
       region: region ?? DEFAULT_REGION,
@@ -84,7 +84,7 @@ export class S3Store implements ObjectStore {
       bucket,
       key,
       source,
-      world: this.#world,
+      dependencies: this.#dependencies,
       isConditional: !GOOGLE_ENDPOINT.test(endpoint),
       partBytes,
       partsInFlight,
@@ -98,7 +98,7 @@ export class S3Store implements ObjectStore {
       const Range = `bytes=${String(position)}-${String(position + length - 1)}`;
       const { Body } = await this.#client.send(new GetObjectCommand({ Bucket: this.#options.bucket, Key: key, Range }));
       const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array();
-      return exactRange({ description: this.description, doing: `reading ${key}` }, bytes, length);
+      return requireExactLength({ description: this.description, operation: `reading ${key}` }, bytes, length);
     });
   }
 
@@ -106,13 +106,13 @@ export class S3Store implements ObjectStore {
   async head(key: string): Promise<StoredObject | undefined> {
     try {
       return await this.#request(`looking up ${key}`, async () => {
-        const place = { Bucket: this.#options.bucket, Key: key };
+        const location = { Bucket: this.#options.bucket, Key: key };
         const { Body, ContentRange, ContentLength } = await this.#client.send(
-          new GetObjectCommand({ ...place, Range: "bytes=0-0" }),
+          new GetObjectCommand({ ...location, Range: "bytes=0-0" }),
         );
         (Body as Readable | undefined)?.destroy();
-        const whole = /\/(\d+)$/.exec(ContentRange ?? "")?.[1];
-        return { key, size: whole === undefined ? (ContentLength ?? 0) : Number(whole) };
+        const totalSize = /\/(\d+)$/.exec(ContentRange ?? "")?.[1];
+        return { key, size: totalSize === undefined ? (ContentLength ?? 0) : Number(totalSize) };
       });
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
@@ -155,12 +155,12 @@ export class S3Store implements ObjectStore {
     this.#client.destroy();
   }
 
-  #request<T>(doing: string, request: () => Promise<T>): Promise<T> {
-    return withRetries(this.#world, doing, async () => {
+  #request<T>(operation: string, request: () => Promise<T>): Promise<T> {
+    return withRetries(this.#dependencies, operation, async () => {
       try {
         return await request();
       } catch (error) {
-        throw storeErrorOf(error, { description: this.description, doing });
+        throw s3StoreError(error, { description: this.description, operation });
       }
     });
   }

@@ -11,8 +11,8 @@ import {
   type S3Client,
 } from "@aws-sdk/client-s3";
 import { StoreError, type ObjectSource } from "./object-store.ts";
-import { storeErrorOf } from "./s3-error.ts";
-import { withRetries, type RetryWorld } from "./store-retries.ts";
+import { s3StoreError } from "./s3-error.ts";
+import { withRetries, type RetryDependencies } from "./store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "./upload-parts.ts";
 
 export interface S3UploadOptions extends PartLimits {
@@ -21,7 +21,7 @@ export interface S3UploadOptions extends PartLimits {
   readonly bucket: string;
   readonly key: string;
   readonly source: ObjectSource;
-  readonly world: RetryWorld;
+  readonly dependencies: RetryDependencies;
   /** Whether to send `If-None-Match` with the request that creates the object. */
   readonly isConditional: boolean;
 }
@@ -40,36 +40,36 @@ export class S3Upload {
   }
 
   async run(): Promise<{ readonly parts: number }> {
-    await (this.#parts.count === 1 ? this.#putWhole() : this.#putInParts());
+    await (this.#parts.count === 1 ? this.#putSinglePart() : this.#putMultipart());
     return { parts: this.#parts.count };
   }
 
-  async #putWhole(): Promise<void> {
+  async #putSinglePart(): Promise<void> {
     const { client, source, key } = this.#options;
     const body = await source.read(0, source.size, new Uint8Array(source.size));
-    const command = { ...this.#place, ...payload(body) };
-    await this.#onlyIfAbsent(`writing ${key}`, (condition) =>
+    const command = { ...this.#location, ...payload(body) };
+    await this.#createIfAbsent(`writing ${key}`, (condition) =>
       client.send(new PutObjectCommand({ ...command, ...condition })),
     );
   }
 
-  async #putInParts(): Promise<void> {
-    const { client, key, world } = this.#options;
-    await this.#abortLeftovers();
+  async #putMultipart(): Promise<void> {
+    const { client, key, dependencies } = this.#options;
+    await this.#abortIncompleteUploads();
     const created = await this.#request(`starting the upload of ${key}`, () =>
-      client.send(new CreateMultipartUploadCommand(this.#place)),
+      client.send(new CreateMultipartUploadCommand(this.#location)),
     );
     const UploadId = created.UploadId;
     try {
-      const Parts = [...(await this.#parts.send((part) => this.#sendPart(UploadId, part), world.log))];
-      await this.#onlyIfAbsent(`completing ${key}`, (condition) =>
+      const Parts = [...(await this.#parts.send((part) => this.#sendPart(UploadId, part), dependencies.log))];
+      await this.#createIfAbsent(`completing ${key}`, (condition) =>
         client.send(
-          new CompleteMultipartUploadCommand({ ...this.#place, UploadId, MultipartUpload: { Parts }, ...condition }),
+          new CompleteMultipartUploadCommand({ ...this.#location, UploadId, MultipartUpload: { Parts }, ...condition }),
         ),
       );
     } catch (error) {
-      await client.send(new AbortMultipartUploadCommand({ ...this.#place, UploadId })).catch((reason: unknown) => {
-        world.log(
+      await client.send(new AbortMultipartUploadCommand({ ...this.#location, UploadId })).catch((reason: unknown) => {
+        dependencies.log(
           `the uploaded parts of ${key} remain in the store until the next backup with this name: ${String(reason)}`,
         );
       });
@@ -77,9 +77,9 @@ export class S3Upload {
     }
   }
 
-  async #sendPart(UploadId: string | undefined, { number, body, doing }: Part): Promise<CompletedPart> {
-    const command = { ...this.#place, UploadId, PartNumber: number, ...payload(body) };
-    const { ETag } = await this.#request(doing, () => this.#options.client.send(new UploadPartCommand(command)));
+  async #sendPart(UploadId: string | undefined, { number, body, operation }: Part): Promise<CompletedPart> {
+    const command = { ...this.#location, UploadId, PartNumber: number, ...payload(body) };
+    const { ETag } = await this.#request(operation, () => this.#options.client.send(new UploadPartCommand(command)));
     return { ETag, PartNumber: number };
   }
 
@@ -87,9 +87,9 @@ export class S3Upload {
    * Makes the request that lets the object appear, on the condition that there is none. A server that does not know the
    * condition is asked without: it was looked for before. A second attempt may find what the first one has made.
    */
-  async #onlyIfAbsent(doing: string, send: (condition: { readonly IfNoneMatch?: "*" }) => Promise<unknown>) {
+  async #createIfAbsent(operation: string, send: (condition: { readonly IfNoneMatch?: "*" }) => Promise<unknown>) {
     let hasCondition = this.#options.isConditional;
-    await this.#request(doing, async (attempt) => {
+    await this.#request(operation, async (attempt) => {
       try {
         await send(hasCondition ? { IfNoneMatch: "*" } : {});
       } catch (error) {
@@ -97,41 +97,41 @@ export class S3Upload {
         if (hasCondition && name === "NotImplemented") {
           hasCondition = false;
           await send({});
-        } else if (attempt === 1 || !(await this.#isThere())) throw error;
+        } else if (attempt === 1 || !(await this.#isStored())) throw error;
       }
     });
   }
 
-  async #isThere(): Promise<boolean> {
+  async #isStored(): Promise<boolean> {
     const { client, source } = this.#options;
-    const head = await client.send(new HeadObjectCommand(this.#place)).catch(() => undefined);
+    const head = await client.send(new HeadObjectCommand(this.#location)).catch(() => undefined);
     return head?.ContentLength === source.size;
   }
 
   /** What an upload of this very object left behind that was killed: nobody else would ever remove its parts. */
-  async #abortLeftovers(): Promise<void> {
-    const { client, bucket, key, world } = this.#options;
+  async #abortIncompleteUploads(): Promise<void> {
+    const { client, bucket, key, dependencies } = this.#options;
     try {
       const { Uploads = [] } = await client.send(new ListMultipartUploadsCommand({ Bucket: bucket, Prefix: key }));
       for (const { Key, UploadId } of Uploads) {
-        if (Key === key) await client.send(new AbortMultipartUploadCommand({ ...this.#place, UploadId }));
+        if (Key === key) await client.send(new AbortMultipartUploadCommand({ ...this.#location, UploadId }));
       }
     } catch (error) {
-      world.log(`could not check for incomplete uploads of ${key}: ${String(error)}`);
+      dependencies.log(`could not check for incomplete uploads of ${key}: ${String(error)}`);
     }
   }
 
-  get #place(): { readonly Bucket: string; readonly Key: string } {
+  get #location(): { readonly Bucket: string; readonly Key: string } {
     return { Bucket: this.#options.bucket, Key: this.#options.key };
   }
 
-  #request<T>(doing: string, request: (attempt: number) => Promise<T>): Promise<T> {
-    const { world, description } = this.#options;
-    return withRetries(world, doing, async (attempt) => {
+  #request<T>(operation: string, request: (attempt: number) => Promise<T>): Promise<T> {
+    const { dependencies, description } = this.#options;
+    return withRetries(dependencies, operation, async (attempt) => {
       try {
         return await request(attempt);
       } catch (error) {
-        throw error instanceof StoreError ? error : storeErrorOf(error, { description, doing });
+        throw error instanceof StoreError ? error : s3StoreError(error, { description, operation });
       }
     });
   }

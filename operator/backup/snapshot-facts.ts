@@ -33,13 +33,13 @@ export interface SnapshotFacts {
  * Reads a whole database, every page and row of it, and works out what it holds. Whatever is damaged in its structure is a
  * SnapshotError. Memory grows by 24 bytes or so for each key that was changed since the last compaction, and no more.
  */
-export async function snapshotFacts(file: DiskFile): Promise<SnapshotFacts> {
+export async function readSnapshotFacts(file: DiskFile): Promise<SnapshotFacts> {
   const reader = await BboltReader.open(file);
   const meta = await readMeta(reader, file);
-  const history = new History(file, meta);
-  const { statusHash, lastRevision, authRevision } = await readAll(reader, file, history);
+  const history = new KeyHistory(file, meta);
+  const { statusHash, lastRevision, authRevision } = await scanBuckets(reader, file, history);
   const revision = Math.max(1, lastRevision, meta.scheduled, meta.finished);
-  const hashKv = await hashOf(reader, file, history, revision);
+  const hashKv = await computeHashKv(reader, file, history, revision);
   const { storageVersion, raftTerm, raftIndex } = meta;
   const { databaseBytes } = reader;
   return {
@@ -73,33 +73,33 @@ async function readMeta(reader: BboltReader, file: DiskFile): Promise<MetaRows> 
   const row = (name: Uint8Array): Uint8Array | undefined => rows.find(([key]) => equalBytes(key, name))?.[1];
   const compaction = (name: Uint8Array): number => {
     const value = row(name);
-    return value ? revisionOf(file, value).main : -1;
+    return value ? parseRevisionKey(file, value).main : -1;
   };
   return {
     scheduled: compaction(META.scheduledCompactRevision),
     finished: compaction(META.finishedCompactRevision),
     storageVersion: new TextDecoder().decode(row(META.storageVersion)),
-    raftTerm: counter(row(META.term)),
-    raftIndex: counter(row(META.consistentIndex)),
+    raftTerm: decodeCounter(row(META.term)),
+    raftIndex: decodeCounter(row(META.consistentIndex)),
   };
 }
 
-function counter(bytes: Uint8Array | undefined): number {
+function decodeCounter(bytes: Uint8Array | undefined): number {
   return bytes?.length === 8 ? Number(Buffer.from(bytes).readBigUInt64BE()) : 0;
 }
 
 /** All buckets in order: their hash, and what HashKV needs to know before it begins. */
-async function readAll(reader: BboltReader, file: DiskFile, history: History) {
+async function scanBuckets(reader: BboltReader, file: DiskFile, history: KeyHistory) {
   let [statusHash, lastRevision, authRevision] = [0, 0, 0];
   for (const bucket of await reader.buckets()) {
     statusHash = crc32c(Buffer.from(bucket), statusHash);
     for await (const rows of reader.rows(bucket)) {
       for (const [key, value] of rows) {
         statusHash = crc32c(value, crc32c(key, statusHash));
-        if (bucket === "auth" && equalBytes(key, AUTH.revision)) authRevision = counter(value);
+        if (bucket === "auth" && equalBytes(key, AUTH.revision)) authRevision = decodeCounter(value);
         if (bucket !== "key") continue;
-        const revision = revisionOf(file, key);
-        history.see(revision, value);
+        const revision = parseRevisionKey(file, key);
+        history.record(revision, value);
         lastRevision = revision.main;
       }
     }
@@ -107,14 +107,19 @@ async function readAll(reader: BboltReader, file: DiskFile, history: History) {
   return { statusHash, lastRevision, authRevision };
 }
 
-async function hashOf(reader: BboltReader, file: DiskFile, history: History, revision: number): Promise<number> {
+async function computeHashKv(
+  reader: BboltReader,
+  file: DiskFile,
+  history: KeyHistory,
+  revision: number,
+): Promise<number> {
   const { compactRevision } = history;
-  const isAnythingKept = compactRevision >= 0 && (await hasLiveKey(reader, file, history));
+  const hasKeysToKeep = compactRevision >= 0 && (await hasLiveKey(reader, file, history));
   // Rows that a compaction would delete are left out here; with an empty set HashKv does not look for them itself.
   const hash = new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
   for await (const rows of reader.rows("key")) {
     for (const [key, value] of rows) {
-      if (isAnythingKept && !history.isKept(revisionOf(file, key), value)) continue;
+      if (hasKeysToKeep && !history.isKept(parseRevisionKey(file, key), value)) continue;
       hash.row(key, value);
     }
   }
@@ -122,10 +127,10 @@ async function hashOf(reader: BboltReader, file: DiskFile, history: History, rev
 }
 
 /** Nearly always the first row tells. */
-async function hasLiveKey(reader: BboltReader, file: DiskFile, history: History): Promise<boolean> {
+async function hasLiveKey(reader: BboltReader, file: DiskFile, history: KeyHistory): Promise<boolean> {
   if (history.changed.countLive() > 0) return true;
   for await (const rows of reader.rows("key"))
-    if (rows.some(([key, value]) => history.isLive(revisionOf(file, key), value))) return true;
+    if (rows.some(([key, value]) => history.isLive(parseRevisionKey(file, key), value))) return true;
   return false;
 }
 
@@ -133,7 +138,7 @@ async function hasLiveKey(reader: BboltReader, file: DiskFile, history: History)
  * Which rows up to the compaction are still the newest of their key. Up to the compaction that was carried out, each key
  * has one row at most: so only keys with later rows have to be known.
  */
-class History {
+class KeyHistory {
   readonly compactRevision: number;
   readonly changed = new ChangedKeys();
   readonly #file: DiskFile;
@@ -146,7 +151,7 @@ class History {
   }
 
   /** Sees each row of bucket key in order. Without a compaction all rows count, and nothing has to be known. */
-  see(revision: RevisionKey, value: Uint8Array): void {
+  record(revision: RevisionKey, value: Uint8Array): void {
     if (this.compactRevision < 0 || revision.main <= this.#finished) return;
     this.changed.set(userKey(this.#file, value), revision);
   }
@@ -164,7 +169,7 @@ class History {
   }
 }
 
-function revisionOf(file: DiskFile, row: Uint8Array): RevisionKey {
+function parseRevisionKey(file: DiskFile, row: Uint8Array): RevisionKey {
   const revision = decodeRevision(row);
   if (!revision) throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
   return revision;

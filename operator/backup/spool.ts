@@ -11,45 +11,45 @@ const WRITE_BYTES = 1024 * 1024;
 export async function spool(
   disk: Disk,
   path: string,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   hash: Hash = createHash("sha256"),
 ): Promise<SpooledFile> {
-  const written = await writePieces(disk, path, pieces, hash);
+  const written = await writeChunks(disk, path, chunks, hash);
   return { ...written, sha256: hash.digest("hex") };
 }
 
 /** Writes a stream to a fresh file, and adds it to `hash` if there is one. The next pieces are produced during each write. */
-export async function writePieces(
+export async function writeChunks(
   disk: Disk,
   path: string,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   hash?: Hash,
 ): Promise<Omit<SpooledFile, "sha256">> {
   await disk.remove(path);
   const file = await disk.open(path, "create");
-  let writing: Promise<unknown> = Promise.resolve();
+  let pendingWrite: Promise<unknown> = Promise.resolve();
   try {
-    let [sizeBytes, waitingBytes] = [0, 0];
-    let waiting: Uint8Array[] = [];
+    let [sizeBytes, bufferedBytes] = [0, 0];
+    let buffered: Uint8Array[] = [];
     const flush = async (): Promise<void> => {
-      await writing;
-      writing = file.write(waiting, sizeBytes);
+      await pendingWrite;
+      pendingWrite = file.write(buffered, sizeBytes);
       // The next await reports a failure.
-      writing.catch(() => undefined);
-      sizeBytes += waitingBytes;
-      [waiting, waitingBytes] = [[], 0];
+      pendingWrite.catch(() => undefined);
+      sizeBytes += bufferedBytes;
+      [buffered, bufferedBytes] = [[], 0];
     };
-    for await (const piece of pieces) {
-      hash?.update(piece);
-      waiting.push(piece);
-      waitingBytes += piece.length;
-      if (waitingBytes >= WRITE_BYTES) await flush();
+    for await (const chunk of chunks) {
+      hash?.update(chunk);
+      buffered.push(chunk);
+      bufferedBytes += chunk.length;
+      if (bufferedBytes >= WRITE_BYTES) await flush();
     }
     await flush();
-    await writing;
+    await pendingWrite;
     return { file, sizeBytes };
   } catch (error) {
-    await Promise.allSettled([writing]);
+    await Promise.allSettled([pendingWrite]);
     await file.close();
     throw error;
   }
@@ -63,11 +63,11 @@ export interface SpooledFile {
 }
 
 /** Spools a database as a member sends it: followed by its SHA-256. One pass gives that hash and the file's. */
-export function spoolDatabase(disk: Disk, path: string, pieces: AsyncIterable<Uint8Array>): Promise<SpooledFile> {
+export function spoolDatabase(disk: Disk, path: string, chunks: AsyncIterable<Uint8Array>): Promise<SpooledFile> {
   const hash = createHash("sha256");
   async function* withTrailer(): AsyncGenerator<Uint8Array> {
     // The source reuses a piece's memory.
-    for await (const piece of pieces) yield Buffer.from(piece);
+    for await (const chunk of chunks) yield Buffer.from(chunk);
     yield hash.copy().digest();
   }
   return spool(disk, path, withTrailer(), hash);

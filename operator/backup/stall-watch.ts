@@ -3,7 +3,7 @@ import type { DiskFile } from "../../server/ports/disk.ts";
 import { fileMethods } from "../../server/ports/file-methods.ts";
 import { meteredStore } from "../../server/volume/metered-store.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
+import type { JobDependencies } from "./job-world.ts";
 
 const MINUTE_MS = 60_000;
 /** Longer than the timeouts for members and stores, whose errors name the cause. */
@@ -13,30 +13,33 @@ const STALL_MINUTES = 15;
  * Logs a Job's progress every minute, and reports when there has been none for too long. Every phase of a backup or
  * restore reads or writes a local file or a member's store, so it counts those bytes.
  */
-export class StallWatch {
+export class StallWatchdog {
   /** The work must do its I/O through this. */
-  readonly world: JobWorld;
+  readonly dependencies: JobDependencies;
   readonly #timer: Timer;
   #bytes = 0;
   #idleMinutes = 0;
 
-  constructor(world: JobWorld, clock: Pick<Clock, "every">, onStalled: (error: JobError) => void) {
-    this.world = {
-      ...world,
-      disk: { ...world.disk, open: async (path, mode) => this.#metered(await world.disk.open(path, mode)) },
+  constructor(dependencies: JobDependencies, clock: Pick<Clock, "every">, onStalled: (error: JobError) => void) {
+    this.dependencies = {
+      ...dependencies,
+      disk: {
+        ...dependencies.disk,
+        open: async (path, mode) => this.#metered(await dependencies.disk.open(path, mode)),
+      },
       countBytes: (bytes) => void (this.#bytes += bytes),
       openMemberStore: async (folder) =>
-        meteredStore(await world.openMemberStore(folder), (_, bytes) => {
+        meteredStore(await dependencies.openMemberStore(folder), (_, bytes) => {
           this.#bytes += bytes;
         }),
     };
     this.#timer = clock.every(MINUTE_MS, () => {
-      world.log(`read or wrote ${String(this.#bytes)} bytes in the last minute`);
+      dependencies.log(`read or wrote ${String(this.#bytes)} bytes in the last minute`);
       this.#idleMinutes = this.#bytes > 0 ? 0 : this.#idleMinutes + 1;
       this.#bytes = 0;
       if (this.#idleMinutes !== STALL_MINUTES) return;
-      const sentence = `the Job made no progress for ${String(STALL_MINUTES)} minutes`;
-      onStalled(new JobError("Stalled", `${sentence}: check the store and the disks of its node`));
+      const message = `the Job made no progress for ${String(STALL_MINUTES)} minutes`;
+      onStalled(new JobError("Stalled", `${message}: check the store and the disks of its node`));
     });
   }
 

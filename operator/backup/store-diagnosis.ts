@@ -4,7 +4,7 @@ import { StoreError, type StoreFault } from "./object-store.ts";
 export interface StoreRequest {
   /** "bucket backups at https://s3.example.com". */
   readonly description: string;
-  readonly doing: string;
+  readonly operation: string;
 }
 
 /** What a failure means, and what the user can do about it. */
@@ -15,8 +15,8 @@ export interface Diagnosis {
 
 export const RETRY: Diagnosis = { fault: "Unavailable", advice: "the operation will be retried" };
 export const ENDPOINT: Diagnosis = { fault: "Invalid", advice: "correct the store's endpoint" };
-export const GONE: Diagnosis = { fault: "NotFound", advice: "correct the key, or use another backup" };
-export const EXISTS: Diagnosis = {
+export const NOT_FOUND: Diagnosis = { fault: "NotFound", advice: "correct the key, or use another backup" };
+export const ALREADY_EXISTS: Diagnosis = {
   fault: "AlreadyExists",
   advice: "backups are never overwritten: give the new backup another name",
 };
@@ -59,21 +59,21 @@ export function networkDiagnoses(field: "s3" | "azure"): Readonly<Record<string,
 
 /** The error for a failed request. `why` is the server's or the system's own account. */
 export function failedRequest(
-  { description, doing }: StoreRequest,
-  why: string,
+  { description, operation }: StoreRequest,
+  reason: string,
   { fault, advice }: Diagnosis,
   cause?: unknown,
 ): StoreError {
-  return new StoreError(fault, `${description}: ${doing} failed (${why}); ${advice}`, { cause });
+  return new StoreError(fault, `${description}: ${operation} failed (${reason}); ${advice}`, { cause });
 }
 
 /** The error for an upload whose key is taken. */
 export function alreadyExists(description: string, key: string): StoreError {
-  return new StoreError(EXISTS.fault, `${description}: ${key} already exists; ${EXISTS.advice}`);
+  return new StoreError(ALREADY_EXISTS.fault, `${description}: ${key} already exists; ${ALREADY_EXISTS.advice}`);
 }
 
 /** Returns the bytes of a ranged read, and throws if the server sent another amount. */
-export function exactRange(request: StoreRequest, bytes: Uint8Array, length: number): Uint8Array {
+export function requireExactLength(request: StoreRequest, bytes: Uint8Array, length: number): Uint8Array {
   if (bytes.length === length) return bytes;
   throw failedRequest(request, `received ${String(bytes.length)} of ${String(length)} bytes`, RETRY);
 }

@@ -4,20 +4,20 @@ import { JobError } from "./job-error.ts";
 import type { ObjectStore } from "./object-store.ts";
 
 /** A manifest has about a thousand bytes; something larger is none. */
-const MANIFEST_BYTES_MAX = 64 * 1024;
+const MAX_MANIFEST_BYTES = 64 * 1024;
 
 /** The manifest beside a snapshot; undefined if there is none. Something else in its place is a Foreign JobError. */
-export async function storedManifest(store: ObjectStore, snapshot: string): Promise<Manifest | undefined> {
+export async function readStoredManifest(store: ObjectStore, snapshot: string): Promise<Manifest | undefined> {
   const key = manifestKey(snapshot);
   const object = await store.head(key);
   if (!object) return undefined;
   const name = `${key} in ${store.description}`;
-  if (object.size > MANIFEST_BYTES_MAX) throw foreign(name, `it has ${String(object.size)} bytes`);
+  if (object.size > MAX_MANIFEST_BYTES) throw invalidManifestError(name, `it has ${String(object.size)} bytes`);
   const parsed = parseManifest(new TextDecoder().decode(await store.read(key, 0, object.size)));
   if (parsed.kind === "Manifest") return parsed.manifest;
-  throw foreign(name, parsed.reason);
+  throw invalidManifestError(name, parsed.reason);
 }
 
-function foreign(name: string, reason: string): JobError {
+function invalidManifestError(name: string, reason: string): JobError {
   return new JobError("Foreign", `${name} is not a backup manifest: ${reason}`);
 }

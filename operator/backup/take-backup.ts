@@ -8,7 +8,7 @@ import {
   type UserLogin,
 } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/archive-schema.ts";
-import { manifestKey, snapshotKey, type BackupPlace } from "../types/backup-layout.ts";
+import { manifestKey, snapshotKey, type BackupLocation } from "../types/backup-layout.ts";
 import type { HexId } from "../types/hex-id.ts";
 import { formatManifest, MANIFEST_FORMAT, type Manifest } from "../types/manifest.ts";
 import { isAtLeast } from "../types/version-order.ts";
@@ -16,11 +16,11 @@ import { checkContent, type CheckedSnapshot } from "./check-snapshot.ts";
 import { shortRecipient } from "./encryption-of.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
-import { sourceOf, type ObjectStore } from "./object-store.ts";
+import type { JobDependencies } from "./job-world.ts";
+import { bytesSource, type ObjectStore } from "./object-store.ts";
 import { spool, type SpooledFile } from "./spool.ts";
-import { requireRoom } from "./require-room.ts";
-import { storedManifest } from "./stored-manifest.ts";
+import { requireFreeSpace } from "./require-room.ts";
+import { readStoredManifest } from "./stored-manifest.ts";
 import { readBack } from "./verify-backup.ts";
 import type { FetchedSnapshot } from "./volume-snapshot.ts";
 
@@ -28,7 +28,7 @@ import type { FetchedSnapshot } from "./volume-snapshot.ts";
 const RESERVED_BYTES = 64 * 1024 * 1024;
 
 export interface TakeBackupOptions {
-  readonly place: BackupPlace;
+  readonly location: BackupLocation;
   /** UID of the EtcdBackup: another one of that name may have left its snapshot there. */
   readonly backupUid?: string | undefined;
   readonly endpoints: readonly SourceEndpoint[];
@@ -48,7 +48,7 @@ export interface TakeBackupOptions {
   readonly keyFile?: string | undefined;
   /** For the snapshot on its way out, and then again on its way back: never both at a time. */
   readonly workFolder: string;
-  readonly world: JobWorld;
+  readonly dependencies: JobDependencies;
 }
 
 /**
@@ -56,58 +56,62 @@ export interface TakeBackupOptions {
  * the manifest. Safe to repeat after an end at any moment: with a manifest it is done, without one it is begun anew.
  */
 export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> {
-  const { place, backupUid, store, keyFile, world } = options;
-  const key = snapshotKey(place);
-  const done = await storedManifest(store, key);
-  if (done && backupUid !== undefined && done.backupUID !== backupUid) {
-    const sentence = `${key} belongs to an earlier EtcdBackup ${place.backup}, completed at ${done.completedAt}`;
-    throw new JobError("BackupExists", `${sentence}, and is kept: create an EtcdBackup with another name`);
+  const { location, backupUid, store, keyFile, dependencies } = options;
+  const key = snapshotKey(location);
+  const existingManifest = await readStoredManifest(store, key);
+  if (existingManifest && backupUid !== undefined && existingManifest.backupUID !== backupUid) {
+    const message = `${key} belongs to an earlier EtcdBackup ${location.backup}, completed at ${existingManifest.completedAt}`;
+    throw new JobError("BackupExists", `${message}, and is kept: create an EtcdBackup with another name`);
   }
-  if (done) {
-    world.log(`${key} was taken at ${done.completedAt} by an earlier attempt`);
-    return done;
+  if (existingManifest) {
+    dependencies.log(`${key} was taken at ${existingManifest.completedAt} by an earlier attempt`);
+    return existingManifest;
   }
   if (await store.head(key)) {
-    world.log(`${key} was left by an incomplete attempt: taking the snapshot again`);
+    dependencies.log(`${key} was left by an incomplete attempt: taking the snapshot again`);
     await store.delete(key);
   }
-  const keys = keyFile === undefined ? undefined : await keysIn(keyFile, world);
+  const keys = keyFile === undefined ? undefined : await loadEncryptionKeys(keyFile, dependencies);
   const { source, startedAt, spooled, facts } = await fetchSnapshot(options);
   const path = spooled.file.path;
   try {
-    const sent = keys ? await encrypt(spooled, keys, world) : spooled;
-    world.log(`storing revision ${String(facts.revision)}, ${String(sent.sizeBytes)} bytes, as ${key}`);
-    const { parts } = await putFile(store, key, sent);
-    const completedAt = world.now();
+    const upload = keys ? await encrypt(spooled, keys, dependencies) : spooled;
+    dependencies.log(`storing revision ${String(facts.revision)}, ${String(upload.sizeBytes)} bytes, as ${key}`);
+    const { parts } = await putFile(store, key, upload);
+    const completedAt = dependencies.now();
     // Its place on the disk is needed for what comes back.
-    await world.disk.remove(path);
+    await dependencies.disk.remove(path);
     const encryptedFor = keys?.recipient;
     const checked = await readBack({
       store,
       key,
       keyFile,
       path,
-      world,
-      expected: { sha256: sent.sha256, encryptedFor, facts, checked: { sha256: spooled.sha256, facts } },
+      dependencies,
+      expected: { sha256: upload.sha256, encryptedFor, facts, checked: { sha256: spooled.sha256, facts } },
     });
-    const times = { startedAt, completedAt, verifiedAt: world.now() };
-    const manifest = manifestOf({ place, backupUid, key, source, checked, encryptedFor, parts, times });
-    await store.put(manifestKey(key), sourceOf(new TextEncoder().encode(formatManifest(manifest))));
-    world.log(`stored and read back: ${key}`);
+    const times = { startedAt, completedAt, verifiedAt: dependencies.now() };
+    const manifest = buildManifest({ location, backupUid, key, source, checked, encryptedFor, parts, times });
+    await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(formatManifest(manifest))));
+    dependencies.log(`stored and read back: ${key}`);
     return manifest;
   } finally {
-    await world.disk.remove(path);
+    await dependencies.disk.remove(path);
   }
 }
 
 /** What encrypts is loaded for those who want it. */
-async function keysIn(keyFile: string, world: JobWorld): Promise<EncryptionKeys> {
+async function loadEncryptionKeys(keyFile: string, dependencies: JobDependencies): Promise<EncryptionKeys> {
   const { encryptionKeys } = await import("./encryption-keys.ts");
-  return encryptionKeys(world, keyFile);
+  return encryptionKeys(dependencies, keyFile);
 }
 
 /** In the place of the snapshot itself. */
-async function encrypt({ file }: SpooledFile, keys: EncryptionKeys, { disk, log }: JobWorld): Promise<SpooledFile> {
+async function encrypt(
+  { file }: SpooledFile,
+  keys: EncryptionKeys,
+  { disk, log }: JobDependencies,
+): Promise<SpooledFile> {
   log(`encrypting the snapshot for ${shortRecipient(keys.recipient)}`);
   const { encryptInPlace } = await import("./age-file.ts");
   try {
@@ -130,53 +134,61 @@ async function putFile(store: ObjectStore, key: string, { file, sizeBytes }: Spo
 
 /** From the best member that can give one; the next one is asked when it breaks off or arrives damaged. */
 async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapshot> {
-  const { endpoints, dataFolder, clusterId, isAlone, tls, user, keyFile, workFolder, world } = options;
+  const { endpoints, dataFolder, clusterId, isAlone, tls, user, keyFile, workFolder, dependencies } = options;
   if (dataFolder !== undefined) {
     const { volumeSnapshot } = await import("./volume-snapshot.ts");
-    return volumeSnapshot(dataFolder, workFolder, world);
+    return volumeSnapshot(dataFolder, workFolder, dependencies);
   }
   if (options.fromArchive) {
     const { rebuildSnapshot } = await import("./archive/rebuild-snapshot.ts");
-    return rebuildSnapshot({ store: options.store, keyFile, world }, options.place, options.fromArchive, workFolder);
+    return rebuildSnapshot(
+      { store: options.store, keyFile, dependencies },
+      options.location,
+      options.fromArchive,
+      workFolder,
+    );
   }
   const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls, user);
-  const stranger = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
-  if (stranger) {
-    const sentence = `the members belong to cluster ${stranger.clusterId}, expected ${String(clusterId)}`;
-    throw new JobError("Foreign", `${sentence}: the EtcdCluster was re-created; take a backup of the new cluster`);
+  const foreignSource = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
+  if (foreignSource) {
+    const message = `the members belong to cluster ${foreignSource.clusterId}, expected ${String(clusterId)}`;
+    throw new JobError("Foreign", `${message}: the EtcdCluster was re-created; take a backup of the new cluster`);
   }
-  const old = sources.find(({ etcdVersion }) => !isAtLeast(etcdVersion, "3.5"));
-  if (old)
-    throw new JobError("Foreign", `${old.endpoint} runs etcd ${old.etcdVersion}: upgrade it to 3.5 or newer first`);
+  const outdatedSource = sources.find(({ etcdVersion }) => !isAtLeast(etcdVersion, "3.5"));
+  if (outdatedSource)
+    throw new JobError(
+      "Foreign",
+      `${outdatedSource.endpoint} runs etcd ${outdatedSource.etcdVersion}: upgrade it to 3.5 or newer first`,
+    );
   const path = join(workFolder, "snapshot.db");
   const failures: string[] = [];
   for (const source of sources) {
     // Its encrypted form lies beside it for a while.
     const bytes = keyFile === undefined ? source.dbSize : 2 * source.dbSize;
-    await requireRoom(world, workFolder, bytes + RESERVED_BYTES, "for the snapshot in the pod");
-    const startedAt = world.now();
-    world.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
+    await requireFreeSpace(dependencies, workFolder, bytes + RESERVED_BYTES, "for the snapshot in the pod");
+    const startedAt = dependencies.now();
+    dependencies.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
     let spooled: SpooledFile | undefined;
     try {
-      spooled = await spool(world.disk, path, readSnapshot(source.endpoint, tls, user));
+      spooled = await spool(dependencies.disk, path, readSnapshot(source.endpoint, tls, user));
       const name = `the snapshot of ${source.endpoint}`;
       const facts = await checkContent(spooled.file, { name });
       return { source, startedAt, spooled, facts };
     } catch (error) {
       await spooled?.file.close();
-      await world.disk.remove(path);
-      const isAboutMember =
+      await dependencies.disk.remove(path);
+      const isMemberFailure =
         error instanceof SnapshotSourceError || (error instanceof JobError && error.code === "Damaged");
-      if (!isAboutMember) throw error;
-      world.log(error.message);
+      if (!isMemberFailure) throw error;
+      dependencies.log(error.message);
       failures.push(error.message);
     }
   }
   throw new JobError("NoHealthyMember", failures.join("; "));
 }
 
-interface ManifestParts {
-  readonly place: BackupPlace;
+interface ManifestInputs {
+  readonly location: BackupLocation;
   readonly backupUid: string | undefined;
   readonly key: string;
   readonly source: FetchedSnapshot["source"];
@@ -186,14 +198,23 @@ interface ManifestParts {
   readonly times: Readonly<Record<"startedAt" | "completedAt" | "verifiedAt", Date>>;
 }
 
-function manifestOf({ place, backupUid, key, source, checked, encryptedFor, parts, times }: ManifestParts): Manifest {
+function buildManifest({
+  location,
+  backupUid,
+  key,
+  source,
+  checked,
+  encryptedFor,
+  parts,
+  times,
+}: ManifestInputs): Manifest {
   const { sha256, sizeBytes, facts } = checked;
   return {
     formatVersion: MANIFEST_FORMAT,
-    namespace: place.namespace,
-    clusterName: place.cluster,
-    clusterUID: source.clusterUid ?? place.clusterUid,
-    backupName: place.backup,
+    namespace: location.namespace,
+    clusterName: location.cluster,
+    clusterUID: source.clusterUid ?? location.clusterUid,
+    backupName: location.backup,
     ...(backupUid !== undefined && { backupUID: backupUid }),
     clusterID: source.clusterId,
     memberID: source.memberId,

@@ -1,11 +1,11 @@
 import { fromWebToken } from "@aws-sdk/credential-provider-web-identity";
 import type { Disk } from "../../server/ports/disk.ts";
 import { JobError } from "./job-error.ts";
-import { mountedText } from "./mounted-text.ts";
+import { readMountedText } from "./mounted-text.ts";
 import { storeAgents, type StoreNetwork } from "./store-agents.ts";
 
 /** It answers out of its memory: one that says nothing for so long is not well. */
-const SILENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Who gives keys for a token. */
 export interface TokenExchange extends StoreNetwork {
@@ -13,7 +13,7 @@ export interface TokenExchange extends StoreNetwork {
   readonly stsEndpoint: string;
   /** Kubelet renews what is in it. */
   readonly tokenFile: string;
-  readonly silenceMs?: number;
+  readonly timeoutMs?: number;
 }
 
 type Credentials = ReturnType<typeof fromWebToken>;
@@ -23,22 +23,27 @@ type Credentials = ReturnType<typeof fromWebToken>;
  * Each request is made once: whoever makes a request to the store again asks for keys again, and says so in the log.
  */
 export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentials {
-  const { stsEndpoint, tokenFile, silenceMs = SILENCE_MS } = exchange;
+  const { stsEndpoint, tokenFile, timeoutMs = TIMEOUT_MS } = exchange;
   const agents = storeAgents(exchange);
   return async (properties) => {
-    const webIdentityToken = await mountedText(disk, tokenFile);
+    const webIdentityToken = await readMountedText(disk, tokenFile);
     if (webIdentityToken === undefined) throw new JobError("InvalidArguments", `no token found at ${tokenFile}`);
     // MinIO goes by the token alone, and refuses a role that it does not know.
-    const nobody = { roleArn: undefined as unknown as string };
+    const withoutRole = { roleArn: undefined as unknown as string };
     const requestHandler = {
-      connectionTimeout: silenceMs,
-      socketTimeout: silenceMs,
+      connectionTimeout: timeoutMs,
+      socketTimeout: timeoutMs,
       ...agents,
     };
     const clientConfig = { endpoint: stsEndpoint, maxAttempts: 1, requestHandler };
-    const ask = fromWebToken({ ...nobody, webIdentityToken, clientConfig, clientPlugins: [exactPath] });
+    const requestCredentials = fromWebToken({
+      ...withoutRole,
+      webIdentityToken,
+      clientConfig,
+      clientPlugins: [exactPath],
+    });
     try {
-      return await ask(properties);
+      return await requestCredentials(properties);
     } catch (error) {
       // It would read as if the store had said it. What else the error has decides what comes next.
       if (error instanceof Error) error.message = `${stsEndpoint} returned no credentials: ${error.message}`;

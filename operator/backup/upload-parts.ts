@@ -2,8 +2,8 @@ import type { ObjectSource } from "./object-store.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** S3 refuses smaller parts, except for the last one, and more parts than this. Azure's limits are wider. */
-const PART_BYTES_MIN = 5 * MEBIBYTE;
-const PARTS_MAX = 10_000;
+const MIN_PART_BYTES = 5 * MEBIBYTE;
+const MAX_PARTS = 10_000;
 /** Together they limit an upload's memory to 32 MiB. */
 const PART_BYTES = 8 * MEBIBYTE;
 const PARTS_IN_FLIGHT = 4;
@@ -20,7 +20,7 @@ export interface Part {
   readonly number: number;
   readonly body: Uint8Array;
   /** For messages: "sending part 2 of 5". */
-  readonly doing: string;
+  readonly operation: string;
 }
 
 /** An object divided into the parts of an upload. */
@@ -47,7 +47,7 @@ export class UploadParts {
         const index = progress.next++;
         const part = await this.#read(index, buffer);
         results[index] = await sendPart(part);
-        log(`${part.doing}: done, ${String(part.body.length)} bytes`);
+        log(`${part.operation}: done, ${String(part.body.length)} bytes`);
       }
     };
     const workers = Array.from({ length: Math.min(this.#inFlight, this.count) }, () =>
@@ -65,12 +65,12 @@ export class UploadParts {
   async #read(index: number, buffer: Uint8Array): Promise<Part> {
     const position = index * this.#partBytes;
     const body = await this.#source.read(position, Math.min(this.#partBytes, this.#source.size - position), buffer);
-    return { number: index + 1, body, doing: `sending part ${String(index + 1)} of ${String(this.count)}` };
+    return { number: index + 1, body, operation: `sending part ${String(index + 1)} of ${String(this.count)}` };
   }
 }
 
 /** Returns the wanted part size, or a larger one if S3's limits require it. */
-export function partBytesFor(objectBytes: number, wanted: number): number {
-  const needed = Math.ceil(objectBytes / PARTS_MAX / MEBIBYTE) * MEBIBYTE;
-  return Math.max(wanted, needed, PART_BYTES_MIN);
+export function partBytesFor(objectBytes: number, desiredBytes: number): number {
+  const neededBytes = Math.ceil(objectBytes / MAX_PARTS / MEBIBYTE) * MEBIBYTE;
+  return Math.max(desiredBytes, neededBytes, MIN_PART_BYTES);
 }

@@ -8,12 +8,12 @@ import type { SnapshotSource } from "../etcd/snapshot-source.ts";
 import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
 import { checkContent } from "./check-snapshot.ts";
 import { JobError } from "./job-error.ts";
-import type { JobWorld } from "./job-world.ts";
+import type { JobDependencies } from "./job-world.ts";
 import type { SnapshotFacts } from "./snapshot-facts.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
 /** It has to fit into a container's last words, with the rest of the manifest. */
-const TROUBLE_LENGTH_MAX = 300;
+const MAX_LOG_PROBLEM_LENGTH = 300;
 
 /** A snapshot in a file that was checked, and where it came from. */
 export interface FetchedSnapshot {
@@ -28,33 +28,37 @@ export interface FetchedSnapshot {
  * Makes a snapshot of the volume of a member that does not run, and writes nothing to it. Whatever goes wrong is the volume's
  * fault, and a recovery goes on without it. It waits for a pod without room, and for data of a newer release.
  */
-export async function volumeSnapshot(root: string, workFolder: string, world: JobWorld): Promise<FetchedSnapshot> {
+export async function volumeSnapshot(
+  root: string,
+  workFolder: string,
+  dependencies: JobDependencies,
+): Promise<FetchedSnapshot> {
   const [scratch, path] = [join(workFolder, "store"), join(workFolder, "snapshot.db")];
   try {
-    return await read(root, { scratch, path }, world);
+    return await readVolumeSnapshot(root, { scratch, path }, dependencies);
   } catch (error) {
-    await world.disk.remove(path);
+    await dependencies.disk.remove(path);
     if (error instanceof DiskError && error.isFull) throw error;
     if (error instanceof JobError && error.code === "VolumeEmpty") throw error;
-    const why = messageOf(error);
-    if (error instanceof DataFolderError && why.includes("a newer release"))
-      throw new JobError("Foreign", `the operator is too old to read the volume: ${why}`, { cause: error });
-    throw new JobError("VolumeUnreadable", `the volume cannot be read: ${why}`, { cause: error });
+    const reason = messageOf(error);
+    if (error instanceof DataFolderError && reason.includes("a newer release"))
+      throw new JobError("Foreign", `the operator is too old to read the volume: ${reason}`, { cause: error });
+    throw new JobError("VolumeUnreadable", `the volume cannot be read: ${reason}`, { cause: error });
   } finally {
-    await world.disk.remove(scratch);
+    await dependencies.disk.remove(scratch);
   }
 }
 
-async function read(
+async function readVolumeSnapshot(
   root: string,
   { scratch, path }: { readonly scratch: string; readonly path: string },
-  { disk, now, openMemberStore }: JobWorld,
+  { disk, now, openMemberStore }: JobDependencies,
 ): Promise<FetchedSnapshot> {
   const startedAt = now();
   const folder = dataFolder(root, undefined);
   const data = await readStoppedMember({ disk, folder, scratch, openStore: openMemberStore });
   if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
-  const logTrouble = data.logTrouble?.slice(0, TROUBLE_LENGTH_MAX);
+  const logTrouble = data.logTrouble?.slice(0, MAX_LOG_PROBLEM_LENGTH);
   let spooled: SpooledFile;
   try {
     spooled = await spoolDatabase(disk, path, data.database());

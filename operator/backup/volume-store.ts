@@ -3,7 +3,7 @@ import { fileStats } from "../../server/host/disk/file-stats.ts";
 import { makeDurableFolder } from "../../server/volume/durable-folder.ts";
 import type { Disk, DiskFile } from "../../server/ports/disk.ts";
 import { DiskError } from "../../server/ports/disk-error.ts";
-import { diskWords } from "./disk-words.ts";
+import { diskErrorMessage } from "./disk-words.ts";
 import {
   StoreError,
   type ObjectSource,
@@ -16,7 +16,7 @@ import {
 /** Bytes in memory while an object is written. */
 const COPY_BYTES = 4 * 1024 * 1024;
 /** An object on its way has this at the end of its name; whoever lists does not see it. */
-const UNFINISHED = ".part";
+const PARTIAL_SUFFIX = ".part";
 
 /** A folder on a mounted volume. An object appears by one rename after all of it is on disk. */
 export class VolumeStore implements ObjectStore {
@@ -32,7 +32,7 @@ export class VolumeStore implements ObjectStore {
 
   async put(key: string, source: ObjectSource): Promise<{ readonly parts: number }> {
     const path = this.#path(key);
-    await this.#do(`writing ${key}`, async () => {
+    await this.#withStoreErrors(`writing ${key}`, async () => {
       // A folder that is not there is no empty store: the volume is not mounted, and the backup would go with the pod.
       await this.#disk.list(this.#root);
       if (await this.#disk.exists(path)) {
@@ -41,12 +41,12 @@ export class VolumeStore implements ObjectStore {
       }
       const folder = join(path, "..");
       await makeDurableFolder(this.#disk, folder);
-      await this.#disk.remove(path + UNFINISHED);
+      await this.#disk.remove(path + PARTIAL_SUFFIX);
       try {
-        await this.#write(path + UNFINISHED, source);
-        await this.#disk.rename(path + UNFINISHED, path);
+        await this.#write(path + PARTIAL_SUFFIX, source);
+        await this.#disk.rename(path + PARTIAL_SUFFIX, path);
       } catch (error) {
-        await this.#disk.remove(path + UNFINISHED).catch(() => undefined);
+        await this.#disk.remove(path + PARTIAL_SUFFIX).catch(() => undefined);
         throw error;
       }
       await this.#disk.syncFolder(folder);
@@ -55,7 +55,7 @@ export class VolumeStore implements ObjectStore {
   }
 
   read(key: string, position: number, length: number): Promise<Uint8Array> {
-    return this.#do(`reading ${key}`, () =>
+    return this.#withStoreErrors(`reading ${key}`, () =>
       this.#withFile(key, async (file) => {
         const bytes = await file.read(position, length);
         if (bytes.length === length) return bytes;
@@ -66,7 +66,7 @@ export class VolumeStore implements ObjectStore {
   }
 
   async head(key: string): Promise<StoredObject | undefined> {
-    return this.#do(`looking up ${key}`, async () => {
+    return this.#withStoreErrors(`looking up ${key}`, async () => {
       await this.#disk.list(this.#root);
       if (!(await this.#disk.exists(this.#path(key)))) return undefined;
       return this.#withFile(key, async (file) => ({ key, size: await file.size() }));
@@ -75,15 +75,15 @@ export class VolumeStore implements ObjectStore {
 
   async *list(prefix: string): AsyncGenerator<ListedObject> {
     const folder = prefix.slice(0, Math.max(0, prefix.lastIndexOf("/")));
-    for (const key of await this.#do(`listing ${prefix}`, () => this.#keysBelow(folder))) {
-      if (!key.startsWith(prefix) || key.endsWith(UNFINISHED)) continue;
-      const stats = await this.#do(`looking up ${key}`, () => fileStats(this.#path(key)));
+    for (const key of await this.#withStoreErrors(`listing ${prefix}`, () => this.#keysBelow(folder))) {
+      if (!key.startsWith(prefix) || key.endsWith(PARTIAL_SUFFIX)) continue;
+      const stats = await this.#withStoreErrors(`looking up ${key}`, () => fileStats(this.#path(key)));
       if (stats) yield { key, ...stats };
     }
   }
 
   async delete(key: string): Promise<void> {
-    await this.#do(`deleting ${key}`, async () => {
+    await this.#withStoreErrors(`deleting ${key}`, async () => {
       const path = this.#path(key);
       await this.#disk.list(this.#root);
       if (!(await this.#disk.exists(path))) return;
@@ -121,12 +121,12 @@ export class VolumeStore implements ObjectStore {
 
   async #keysBelow(folder: string): Promise<readonly string[]> {
     await this.#disk.list(this.#root);
-    const top = folder === "" ? this.#root : this.#path(folder);
+    const folderPath = folder === "" ? this.#root : this.#path(folder);
     const keys: string[] = [];
-    const names = (await this.#disk.exists(top)) ? await this.#disk.list(top) : [];
+    const names = (await this.#disk.exists(folderPath)) ? await this.#disk.list(folderPath) : [];
     for (const name of names) {
       // What a file system check may have left on a volume is not ours to see.
-      if (top === this.#root && name === "lost+found") continue;
+      if (folderPath === this.#root && name === "lost+found") continue;
       const key = folder === "" ? name : `${folder}/${name}`;
       try {
         keys.push(...(await this.#keysBelow(key)));
@@ -147,25 +147,25 @@ export class VolumeStore implements ObjectStore {
     return join(this.#root, ...segments);
   }
 
-  async #do<T>(doing: string, run: () => Promise<T>): Promise<T> {
+  async #withStoreErrors<T>(operation: string, run: () => Promise<T>): Promise<T> {
     try {
       return await run();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      const [fault, advice] = this.#reading(error);
-      throw new StoreError(fault, `${this.description}: ${doing} failed (${diskWords(error)}); ${advice}`, {
+      const [fault, advice] = this.#diagnose(error);
+      throw new StoreError(fault, `${this.description}: ${operation} failed (${diskErrorMessage(error)}); ${advice}`, {
         cause: error,
       });
     }
   }
 
-  #reading({ code = "", path }: DiskError): readonly [StoreFault, string] {
+  #diagnose({ code = "", path }: DiskError): readonly [StoreFault, string] {
     if (code === "ENOENT" && path === this.#root) return ["Invalid", "mount the store's PVC"];
-    return READINGS[code] ?? ["Unavailable", "the operation will be retried"];
+    return DIAGNOSIS_BY_CODE[code] ?? ["Unavailable", "the operation will be retried"];
   }
 }
 
-const READINGS: Readonly<Record<string, readonly [StoreFault, string]>> = {
+const DIAGNOSIS_BY_CODE: Readonly<Record<string, readonly [StoreFault, string]>> = {
   ENOENT: ["NotFound", "correct the key, or use another backup"],
   ENOTDIR: ["Invalid", "a file exists where a directory is expected"],
   EISDIR: ["Invalid", "a directory exists where a file is expected"],

@@ -1,15 +1,15 @@
 import type { X509Certificate } from "node:crypto";
-import type { WantedCertificate } from "../resources/cluster-certificates.ts";
+import type { DesiredCertificate } from "../resources/cluster-certificates.ts";
 import { hostNames } from "./host-name.ts";
-import { namesIn } from "./judge-certificate.ts";
+import { certificateHosts } from "./judge-certificate.ts";
 import {
-  certificateIn,
-  certificatesOf,
+  secretCertificate,
+  parsePemCertificates,
   isIssuedBy,
-  keyFlaw,
+  validatePrivateKey,
   secretData,
   secretText,
-  trustedIn,
+  secretTrustedCAs,
   type SecretData,
 } from "./secret-data.ts";
 
@@ -18,69 +18,69 @@ const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as
 const CHAIN_MAX = 8;
 
 /** What the cluster's own Secret gets of one that a user has brought. */
-export function broughtData(brought: SecretData, { facts }: WantedCertificate): Record<string, string> {
-  const files = ["ca.crt", "tls.crt", "tls.key"].map((key) => [key, brought[key] ?? ""] as const);
-  return { ...secretData(facts), ...Object.fromEntries(files) };
+export function providedSecretData(provided: SecretData, { extraData }: DesiredCertificate): Record<string, string> {
+  const files = ["ca.crt", "tls.crt", "tls.key"].map((key) => [key, provided[key] ?? ""] as const);
+  return { ...secretData(extraData), ...Object.fromEntries(files) };
 }
 
 /** Why a Secret that a user has brought is not fit for that purpose; undefined: it is. `reserved`: the names that open peer ports. */
-export function broughtFlaw(
-  brought: SecretData,
-  wanted: WantedCertificate,
+export function validateProvidedCertificate(
+  provided: SecretData,
+  desired: DesiredCertificate,
   reserved: readonly string[],
   nowMs: number,
 ): string | undefined {
-  const certificate = certificateIn(brought);
+  const certificate = secretCertificate(provided);
   if (!certificate) return "tls.crt contains no certificate";
   return (
-    keyFlaw(brought, certificate) ??
-    trustFlaw(brought, nowMs) ??
-    nameFlaw(certificate, wanted, reserved) ??
-    purposeFlaw(certificate, wanted) ??
-    hostFlaw(certificate, wanted)
+    validatePrivateKey(provided, certificate) ??
+    validateChain(provided, nowMs) ??
+    validateCommonName(certificate, desired, reserved) ??
+    validateKeyUsage(certificate, desired) ??
+    validateHosts(certificate, desired)
   );
 }
 
 /** Whether the holders of two Secrets would turn each other away, though `inUse` works now. */
-export function cutsOff(brought: SecretData, inUse: SecretData, nowMs: number): boolean {
-  return trustFlaw(inUse, nowMs) === undefined && !(chainOf(brought, inUse) && chainOf(inUse, brought));
+export function breaksMutualTrust(provided: SecretData, inUse: SecretData, nowMs: number): boolean {
+  return validateChain(inUse, nowMs) === undefined && !(buildChain(provided, inUse) && buildChain(inUse, provided));
 }
 
 /** Each look at a cluster asks for it again, and signatures are slow to check. */
-const ownChains = new WeakMap<SecretData, readonly X509Certificate[] | undefined>();
+const chainCache = new WeakMap<SecretData, readonly X509Certificate[] | undefined>();
 
-function trustFlaw(data: SecretData, nowMs: number): string | undefined {
-  if (!ownChains.has(data)) ownChains.set(data, chainOf(data, data));
-  const chain = ownChains.get(data);
+function validateChain(data: SecretData, nowMs: number): string | undefined {
+  if (!chainCache.has(data)) chainCache.set(data, buildChain(data, data));
+  const chain = chainCache.get(data);
   if (!chain) return "it does not chain to a self-signed CA in ca.crt (append intermediate CAs to tls.crt)";
-  for (const [at, { validFromDate, validToDate }] of chain.entries()) {
-    const who = at === 0 ? "it" : "its CA";
-    if (nowMs > validToDate.getTime()) return `${who} expired at ${validToDate.toISOString()}`;
-    if (nowMs < validFromDate.getTime()) return `${who} is not valid before ${validFromDate.toISOString()}`;
+  for (const [index, { validFromDate, validToDate }] of chain.entries()) {
+    const subject = index === 0 ? "it" : "its CA";
+    if (nowMs > validToDate.getTime()) return `${subject} expired at ${validToDate.toISOString()}`;
+    if (nowMs < validFromDate.getTime()) return `${subject} is not valid before ${validFromDate.toISOString()}`;
   }
   return undefined;
 }
 
 /** From the certificate of one Secret up to a root that the other trusts. Of roots with one key the one that lasts longest counts. */
-function chainOf(shown: SecretData, judge: SecretData): readonly X509Certificate[] | undefined {
-  const roots = trustedIn(judge)
-    .filter((each) => isIssuedBy(each, each))
+function buildChain(presenter: SecretData, verifier: SecretData): readonly X509Certificate[] | undefined {
+  const roots = secretTrustedCAs(verifier)
+    .filter((candidate) => isIssuedBy(candidate, candidate))
     .toSorted((a, b) => b.validToDate.getTime() - a.validToDate.getTime());
   const chain: X509Certificate[] = [];
-  for (const certificate of certificatesOf(secretText(shown, "tls.crt") ?? "").slice(0, CHAIN_MAX)) {
-    const below = chain.at(-1);
-    if (below && !(certificate.ca && isIssuedBy(below, certificate))) return undefined;
+  for (const certificate of parsePemCertificates(secretText(presenter, "tls.crt") ?? "").slice(0, CHAIN_MAX)) {
+    const child = chain.at(-1);
+    if (child && !(certificate.ca && isIssuedBy(child, certificate))) return undefined;
     chain.push(certificate);
-    const root = roots.find((each) => isIssuedBy(certificate, each));
+    const root = roots.find((candidate) => isIssuedBy(certificate, candidate));
     if (root) return [...chain, root];
   }
   return undefined;
 }
 
 /** Of several common names the last one counts, as for the members. */
-function nameFlaw(
+function validateCommonName(
   certificate: X509Certificate,
-  { purpose, commonName }: WantedCertificate,
+  { purpose, commonName }: DesiredCertificate,
   reserved: readonly string[],
 ): string | undefined {
   const name = [certificate.toLegacyObject().subject.CN ?? ""].flat().at(-1) ?? "";
@@ -92,17 +92,17 @@ function nameFlaw(
 }
 
 /** One that names no purposes is good for all. */
-function purposeFlaw(certificate: X509Certificate, { purpose }: WantedCertificate): string | undefined {
-  const named = certificate.keyUsage as readonly string[] | undefined;
+function validateKeyUsage(certificate: X509Certificate, { purpose }: DesiredCertificate): string | undefined {
+  const usages = certificate.keyUsage as readonly string[] | undefined;
   const needed = purpose === "Members" ? (["server", "client"] as const) : (["client"] as const);
-  const lacking = needed.find((each) => named?.includes(PURPOSES[each]) === false);
-  return lacking && `its extended key usage lacks ${lacking} auth`;
+  const missing = needed.find((usage) => usages?.includes(PURPOSES[usage]) === false);
+  return missing && `its extended key usage lacks ${missing} auth`;
 }
 
-function hostFlaw(certificate: X509Certificate, { hosts }: WantedCertificate): string | undefined {
-  const named = namesIn(certificate);
-  const lacking = hostNames(hosts).filter(
-    (host) => !named.includes(host) && certificate.checkHost(host, { subject: "never" }) === undefined,
+function validateHosts(certificate: X509Certificate, { hosts }: DesiredCertificate): string | undefined {
+  const names = certificateHosts(certificate);
+  const missing = hostNames(hosts).filter(
+    (host) => !names.includes(host) && certificate.checkHost(host, { subject: "never" }) === undefined,
   );
-  return lacking.length === 0 ? undefined : `its subject alternative names lack ${lacking.join(", ")}`;
+  return missing.length === 0 ? undefined : `its subject alternative names lack ${missing.join(", ")}`;
 }

@@ -3,21 +3,21 @@ import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
 import type { ArchiveVerifyFlags } from "../backup/archive/archive-verify-command.ts";
 import { durationMs } from "../types/duration.ts";
 import { PORTS } from "../types/names.ts";
-import { addPlaceFlags, runWork, WORK_FOLDER } from "./store-flags.ts";
+import { addStoreLocationFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type Given = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: number; readonly keep: number };
+type ParsedFlags = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: number; readonly keep: number };
 
 /** `kvorum-operator archive`: the work of a schedule's archiver. */
 export function addArchiveCommand(program: Command, { out }: Terminal): void {
   const command = program.command("archive").description("write every change of a cluster to a store, until SIGTERM");
   addTimelineFlags(command)
     .requiredOption("--endpoint <urls>", "comma-separated client URLs of the cluster")
-    .requiredOption("--period <duration>", "how often to upload", duration)
-    .requiredOption("--keep <duration>", "how far back the archive reaches", duration)
+    .requiredOption("--period <duration>", "how often to upload", parseDurationMs)
+    .requiredOption("--keep <duration>", "how far back the archive reaches", parseDurationMs)
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
     .option("--port <port>", "port on which the archiver reports its state", Number, PORTS.metrics)
-    .action(async ({ period: periodMs, keep: keepMs, ...flags }: Given) => {
+    .action(async ({ period: periodMs, keep: keepMs, ...flags }: ParsedFlags) => {
       const { runArchiver } = await import("../backup/archive/archive-command.ts");
       const stop = new AbortController();
       for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
@@ -39,19 +39,19 @@ export function addArchiveVerifyCommand(program: Command, terminal: Terminal): v
     .option("--work-folder <dir>", "directory for the temporary files", WORK_FOLDER)
     .action(async (flags: ArchiveVerifyFlags) => {
       const { archiveVerify } = await import("../backup/archive/archive-verify-command.ts");
-      await runWork(archiveVerify, flags, terminal);
+      await runJobCommand(archiveVerify, flags, terminal);
     });
 }
 
 function addTimelineFlags(command: Command): Command {
-  return addPlaceFlags(command)
+  return addStoreLocationFlags(command)
     .requiredOption("--namespace <name>", "namespace of the EtcdCluster")
     .requiredOption("--cluster <name>", "name of the EtcdCluster")
     .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
     .requiredOption("--cluster-id <hex>", "cluster ID of the members");
 }
 
-function duration(text: string): number {
+function parseDurationMs(text: string): number {
   const ms = durationMs(text);
   if (ms === undefined) throw new InvalidArgumentError("Use a duration such as 10s or 168h.");
   return ms;

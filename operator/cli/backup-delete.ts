@@ -1,14 +1,14 @@
 import type { Command } from "commander";
 import type { BackupDeleteFlags } from "../backup/backup-delete-command.ts";
-import { addStoreFlags, runWork } from "./store-flags.ts";
+import { addSnapshotFlags, runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** `kvorum-operator backup-delete`: the work of a Job that removes a backup from its store. */
 export function addBackupDeleteCommand(program: Command, terminal: Terminal): void {
   const command = program.command("backup-delete").description("delete a stored snapshot and its manifest");
   command.option("--backup-uid <uid>", "keep the snapshot if its manifest belongs to a different EtcdBackup");
-  addStoreFlags(command).action(async (flags: BackupDeleteFlags) => {
+  addSnapshotFlags(command).action(async (flags: BackupDeleteFlags) => {
     const { backupDelete } = await import("../backup/backup-delete-command.ts");
-    await runWork(backupDelete, flags, terminal);
+    await runJobCommand(backupDelete, flags, terminal);
   });
 }

@@ -2,10 +2,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import type { BackupUploadFlags } from "../backup/backup-upload-command.ts";
-import { addStoreFlags, runWork, WORK_FOLDER } from "./store-flags.ts";
+import { addSnapshotFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type Given = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "user"> & {
+type ParsedFlags = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "user"> & {
   readonly endpoint: string;
   readonly peerPort: string;
   readonly tlsFolder?: string;
@@ -20,7 +20,7 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
   const command = program
     .command("backup-upload")
     .description("take a snapshot from a healthy follower, upload and verify it, and write its manifest");
-  addStoreFlags(command)
+  addSnapshotFlags(command)
     .option("--endpoint <urls>", "comma-separated client URLs of the members", "")
     .option("--data-dir <dir>", "read the volume of a stopped member instead of using --endpoint")
     .option(
@@ -41,33 +41,33 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .option("--password-file <file>", "file with the password for a login")
     .option("--user-file <file>", "file with the user's name (default: root)")
     .option("--work-folder <dir>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
-    .action(async (flags: Given) => {
+    .action(async (flags: ParsedFlags) => {
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");
       const { backupUpload } = await import("../backup/backup-upload-command.ts");
-      const tls = tlsOf(flags);
-      const user = loginOf(flags);
-      await runWork(backupUpload, { ...flags, endpoints, peerPort: Number(flags.peerPort), tls, user }, terminal);
+      const tls = loadTls(flags);
+      const user = loadLogin(flags);
+      await runJobCommand(backupUpload, { ...flags, endpoints, peerPort: Number(flags.peerPort), tls, user }, terminal);
     });
 }
 
-const read = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n$/, "");
+const readValueFile = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n$/, "");
 
-function loginOf({ passwordFile, userFile = "" }: Given): BackupUploadFlags["user"] {
+function loadLogin({ passwordFile, userFile = "" }: ParsedFlags): BackupUploadFlags["user"] {
   if (passwordFile === undefined) return undefined;
-  return { name: existsSync(userFile) ? read(userFile) : "root", password: read(passwordFile) };
+  return { name: existsSync(userFile) ? readValueFile(userFile) : "root", password: readValueFile(passwordFile) };
 }
 
-function tlsOf({ tlsFolder, tlsServerName, insecureSkipTlsVerify, external }: Given): BackupUploadFlags["tls"] {
+function loadTls({ tlsFolder, tlsServerName, insecureSkipTlsVerify, external }: ParsedFlags): BackupUploadFlags["tls"] {
   if ((tlsFolder ?? tlsServerName ?? insecureSkipTlsVerify) === undefined) return undefined;
   return {
-    ...(tlsFolder !== undefined && filesIn(tlsFolder, external === true)),
+    ...(tlsFolder !== undefined && readTlsFiles(tlsFolder, external === true)),
     ...(tlsServerName !== undefined && { serverName: tlsServerName }),
     ...(insecureSkipTlsVerify && { isVerified: false }),
   };
 }
 
 /** An external etcd may need only a CA, or only a certificate. */
-function filesIn(folder: string, areOptional: boolean): NonNullable<BackupUploadFlags["tls"]> {
+function readTlsFiles(folder: string, areOptional: boolean): NonNullable<BackupUploadFlags["tls"]> {
   const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"]
     .map((name) => join(folder, name))
     .map((file) => (areOptional && !existsSync(file) ? undefined : readFileSync(file)));

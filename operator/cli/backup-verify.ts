@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { BackupVerifyFlags } from "../backup/backup-verify-command.ts";
-import { addStoreFlags, runWork, WORK_FOLDER } from "./store-flags.ts";
+import { addSnapshotFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** `kvorum-operator backup-verify`: the work of a Job that looks whether a stored backup is still intact. */
@@ -8,12 +8,12 @@ export function addBackupVerifyCommand(program: Command, terminal: Terminal): vo
   const command = program
     .command("backup-verify")
     .description("read a stored snapshot and verify it against its manifest");
-  addStoreFlags(command)
+  addSnapshotFlags(command)
     .option("--sha256 <hex>", "expected SHA-256 checksum of the snapshot")
     .option("--work-folder <dir>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
     .option("--keep-folder <dir>", "directory in which to keep the decrypted snapshot, under its key, for a restore")
     .action(async (flags: BackupVerifyFlags) => {
       const { backupVerify } = await import("../backup/backup-verify-command.ts");
-      await runWork(backupVerify, flags, terminal);
+      await runJobCommand(backupVerify, flags, terminal);
     });
 }

@@ -15,8 +15,8 @@ export async function chooseConnection(
   { kubeconfig, context }: ConnectionChoice,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<Connection> {
-  const isNamed = kubeconfig !== "" || context !== "" || (environment["KUBECONFIG"] ?? "") !== "";
-  const inCluster = isNamed ? undefined : await inClusterConnection(environment);
+  const isExplicit = kubeconfig !== "" || context !== "" || (environment["KUBECONFIG"] ?? "") !== "";
+  const inCluster = isExplicit ? undefined : await inClusterConnection(environment);
   if (inCluster) return inCluster;
   const { kubeconfigConnection } = await import("../kube/kubeconfig-connection.ts");
   return kubeconfigConnection({ ...(kubeconfig !== "" && { file: kubeconfig }), ...(context !== "" && { context }) });

@@ -1,4 +1,4 @@
-import { withoutFlagged } from "../etcd/etcdctl-settings.ts";
+import { withoutOverriddenVariables } from "../etcd/etcdctl-settings.ts";
 import { ownMemberSettings } from "./own-member-settings.ts";
 
 /** `etcdctl` in the image: runs etcd's own program. In a member's pod, it connects to that member unless told otherwise. */
@@ -6,6 +6,6 @@ const ETCDCTL = "/usr/local/libexec/etcdctl";
 
 const args = process.argv.slice(2);
 process.execve?.(ETCDCTL, ["etcdctl", ...args], {
-  ...withoutFlagged(ownMemberSettings(process.env), args),
+  ...withoutOverriddenVariables(ownMemberSettings(process.env), args),
   ...process.env,
 });

@@ -6,7 +6,7 @@ import { ConnectionError, type Connection, type Credentials } from "../kube/conn
 /** Where the kubelet puts what a pod's service account needs. */
 const SERVICE_ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount";
 /** The kubelet renews the token long before it ends; client-go looks as often. */
-const REREAD_MS = 60_000;
+const RELOAD_INTERVAL_MS = 60_000;
 
 /** The way from inside a pod, by its service account; undefined where we are in none. */
 export async function inClusterConnection(
@@ -18,8 +18,8 @@ export async function inClusterConnection(
   if (host === "" || port === "") return undefined;
   return {
     server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
-    namespace: (await read(folder, "namespace")).trim(),
-    credentials: rereading(() => readCredentials(folder)),
+    namespace: (await readServiceAccountFile(folder, "namespace")).trim(),
+    credentials: cacheCredentials(() => readCredentials(folder)),
   };
 }
 
@@ -32,28 +32,31 @@ export async function podNamespace(folder = SERVICE_ACCOUNT_FOLDER): Promise<str
 }
 
 async function readCredentials(folder: string): Promise<Credentials> {
-  const [token, ca] = await Promise.all([read(folder, "token"), read(folder, "ca.crt")]);
+  const [token, ca] = await Promise.all([
+    readServiceAccountFile(folder, "token"),
+    readServiceAccountFile(folder, "ca.crt"),
+  ]);
   return { headers: { Authorization: `Bearer ${token.trim()}` }, tls: { ca } };
 }
 
 /** What was read last while it is fresh; when reading fails, what was read before is tried on. */
-function rereading(readNow: () => Promise<Credentials>): () => Promise<Credentials> {
-  let last: { readonly credentials: Promise<Credentials>; readonly atMs: number } | undefined;
+function cacheCredentials(load: () => Promise<Credentials>): () => Promise<Credentials> {
+  let cached: { readonly credentials: Promise<Credentials>; readonly loadedAtMs: number } | undefined;
   return async () => {
     const nowMs = performance.now();
-    if (last && nowMs - last.atMs < REREAD_MS) return last.credentials;
-    const before = last?.credentials;
-    const credentials = readNow().catch((error: unknown) => {
-      if (before) return before;
-      last = undefined;
+    if (cached && nowMs - cached.loadedAtMs < RELOAD_INTERVAL_MS) return cached.credentials;
+    const previous = cached?.credentials;
+    const credentials = load().catch((error: unknown) => {
+      if (previous) return previous;
+      cached = undefined;
       throw error;
     });
-    last = { credentials, atMs: nowMs };
+    cached = { credentials, loadedAtMs: nowMs };
     return credentials;
   };
 }
 
-async function read(folder: string, file: string): Promise<string> {
+async function readServiceAccountFile(folder: string, file: string): Promise<string> {
   const path = join(folder, file);
   try {
     return await readFile(path, "utf8");

@@ -1,5 +1,5 @@
 /** The work of a Job has failed, and has said why; its exit code says whether another try may help. */
-export class JobFailed extends Error {
+export class JobFailedError extends Error {
   override readonly name = "JobFailed";
   readonly exitCode: number;
 

@@ -9,7 +9,7 @@ import { addBackupDeleteCommand } from "./backup-delete.ts";
 import { addBackupFindCommand } from "./backup-find.ts";
 import { addBackupUploadCommand } from "./backup-upload.ts";
 import { addBackupVerifyCommand } from "./backup-verify.ts";
-import { JobFailed } from "./job-failed.ts";
+import { JobFailedError } from "./job-failed.ts";
 import { addRehearseCommand } from "./rehearse.ts";
 import { addRestoreFetchCommand } from "./restore-fetch.ts";
 import { addRunCommand } from "./run-command.ts";
@@ -51,12 +51,12 @@ export async function operatorMain(args: readonly string[], terminal: Terminal):
     await program.parseAsync(args, { from: "user" });
     return 0;
   } catch (error) {
-    return explain(error, terminal);
+    return reportError(error, terminal);
   }
 }
 
 /** Says in words what is wrong and returns the exit code; a bug is thrown on, with its stack. */
-function explain(error: unknown, { err }: Terminal): number {
+function reportError(error: unknown, { err }: Terminal): number {
   if (error instanceof CommanderError) {
     if (error.exitCode === 0) return 0;
     if (error.code !== "commander.help") {
@@ -65,7 +65,7 @@ function explain(error: unknown, { err }: Terminal): number {
     return EXIT_USAGE;
   }
   // It has said why itself, as its last line.
-  if (error instanceof JobFailed) return error.exitCode;
+  if (error instanceof JobFailedError) return error.exitCode;
   if (error instanceof ConfigError || error instanceof ConnectionError || error instanceof ListenError) {
     for (const line of error.message.split("\n")) err(`Error: ${line}\n`);
     return error instanceof ConfigError ? EXIT_USAGE : EXIT_FAILED;

@@ -7,7 +7,7 @@ import type { Logger } from "../observability/logger.ts";
 import type { OperatorMetrics } from "../observability/operator-metrics.ts";
 
 /** What controllers are made of. */
-export interface OperatorParts {
+export interface OperatorComponents {
   readonly config: Config;
   /** The namespace of the operator itself. */
   readonly namespace: string;

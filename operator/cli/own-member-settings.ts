@@ -10,7 +10,7 @@ export function ownMemberSettings(
   tlsFolder = TLS_FOLDER,
 ): Record<string, string> {
   if (pod === undefined || namespace === undefined) return {};
-  const folder = [join(tlsFolder, pod), tlsFolder].find((each) => existsSync(join(each, "tls.crt")));
+  const folder = [join(tlsFolder, pod), tlsFolder].find((candidate) => existsSync(join(candidate, "tls.crt")));
   if (folder === undefined) return {};
   // A user-provided certificate need not name the loopback address.
   const loopback = new X509Certificate(readFileSync(join(folder, "tls.crt"))).checkIP("127.0.0.1");

@@ -4,10 +4,10 @@ import type { Command } from "commander";
 import type { RehearseOptions } from "../backup/rehearsal/rehearse.ts";
 import type { JobEnvironment } from "../backup/job-result.ts";
 import { PORTS } from "../types/names.ts";
-import { runWork } from "./store-flags.ts";
+import { runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type Given = Omit<RehearseOptions, "programs" | "serverFlags">;
+type ParsedFlags = Omit<RehearseOptions, "programs" | "serverFlags">;
 
 /** `kvorum-operator rehearse`: the work of a rehearsal's Job, after the snapshot has been fetched. */
 export function addRehearseCommand(program: Command, terminal: Terminal): void {
@@ -23,27 +23,27 @@ export function addRehearseCommand(program: Command, terminal: Terminal): void {
     .option("--client-port <port>", "loopback port for the member's clients", Number, PORTS.client)
     .option("--peer-port <port>", "loopback port for the member's peers", Number, PORTS.peer)
     .option("--result-file <file>", "file that receives the result (default: the container's termination message)")
-    .action(async (serverFlags: readonly string[], flags: Given) => {
-      const programs = programFolder();
-      await runWork(work, { ...flags, programs, serverFlags }, terminal);
+    .action(async (serverFlags: readonly string[], flags: ParsedFlags) => {
+      const programs = findProgramFolder();
+      await runJobCommand(runRehearsal, { ...flags, programs, serverFlags }, terminal);
     });
 }
 
 /** `dist/bin`. The image starts a program there, and the package starts a bundle in another folder of `dist`. */
-function programFolder(): string {
+function findProgramFolder(): string {
   for (let folder = dirname(process.argv[1] ?? ""); folder !== dirname(folder); folder = dirname(folder))
     if (existsSync(join(folder, "bin/etcdutl"))) return join(folder, "bin");
   throw new Error('Kvorum\'s programs were not found: run "npm run build", and start dist/bin/kvorum-operator');
 }
 
-async function work(options: RehearseOptions, environment: JobEnvironment): Promise<number> {
+async function runRehearsal(options: RehearseOptions, environment: JobEnvironment): Promise<number> {
   const { rehearse } = await import("../backup/rehearsal/rehearse.ts");
-  const { jobErrorOf } = await import("../backup/job-error.ts");
+  const { toJobError } = await import("../backup/job-error.ts");
   const { failedResult, finishJob } = await import("../backup/job-result.ts");
-  const { jobWorld } = await import("../backup/job-world.ts");
+  const { createJobDependencies } = await import("../backup/job-world.ts");
   const result = await rehearse(options, environment.log).then(
-    (passed) => ({ ok: true, command: "rehearse", ...passed }) as const,
-    (error: unknown) => failedResult(jobErrorOf(error)),
+    (outcome) => ({ ok: true, command: "rehearse", ...outcome }) as const,
+    (error: unknown) => failedResult(toJobError(error)),
   );
-  return finishJob(jobWorld(environment.log).disk, environment, result);
+  return finishJob(createJobDependencies(environment.log).disk, environment, result);
 }

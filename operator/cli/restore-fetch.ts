@@ -1,17 +1,17 @@
 import type { Command } from "commander";
 import type { RestoreFetchFlags } from "../backup/restore-fetch-command.ts";
-import { SEEN_REVISION_VARIABLE } from "../types/names.ts";
-import { addStoreFlags, runWork } from "./store-flags.ts";
+import { HIGHEST_REVISION_VARIABLE } from "../types/names.ts";
+import { addSnapshotFlags, runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type Given = Omit<RestoreFetchFlags, "peerPort" | "pod"> & { readonly peerPort: string; readonly pod?: string };
+type ParsedFlags = Omit<RestoreFetchFlags, "peerPort" | "pod"> & { readonly peerPort: string; readonly pod?: string };
 
 /** `kvorum-operator restore-fetch`: what fills the volume of a new cluster's first member. */
 export function addRestoreFetchCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("restore-fetch")
     .description("restore a stored snapshot to the volume of a new cluster's first member");
-  addStoreFlags(command)
+  addSnapshotFlags(command)
     .requiredOption("--data-dir <dir>", "mount path of the member's volume")
     .requiredOption("--cluster-uid <uid>", "UID of the target EtcdCluster")
     .requiredOption("--seed-pod <name>", "pod that owns the volume; the command does nothing in any other pod")
@@ -20,13 +20,17 @@ export function addRestoreFetchCommand(program: Command, terminal: Terminal): vo
     .option("--replace", "restore next to the existing data; a later permit activates the restored data")
     .option("--pod <name>", "name of this pod (default: POD_NAME)")
     .option("--peer-port <port>", "port of the member's peer URL", "2380")
-    .action(async (flags: Given) => {
+    .action(async (flags: ParsedFlags) => {
       const pod = flags.pod ?? process.env["POD_NAME"] ?? "";
       if (pod === "") command.error("error: --pod or POD_NAME is required");
-      const seenRevision = Number(process.env[SEEN_REVISION_VARIABLE] ?? 0);
+      const seenRevision = Number(process.env[HIGHEST_REVISION_VARIABLE] ?? 0);
       if (!Number.isSafeInteger(seenRevision))
-        command.error(`error: ${SEEN_REVISION_VARIABLE} must be a revision number`);
+        command.error(`error: ${HIGHEST_REVISION_VARIABLE} must be a revision number`);
       const { restoreFetchInPod } = await import("../backup/restore-fetch-command.ts");
-      await runWork(restoreFetchInPod, { ...flags, pod, seenRevision, peerPort: Number(flags.peerPort) }, terminal);
+      await runJobCommand(
+        restoreFetchInPod,
+        { ...flags, pod, seenRevision, peerPort: Number(flags.peerPort) },
+        terminal,
+      );
     });
 }

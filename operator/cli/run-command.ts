@@ -17,9 +17,9 @@ export function addRunCommand(program: Command): void {
       "after",
       "\nEvery flag can also be set as an environment variable, such as KVORUM_OPERATOR_LOG_LEVEL for --log-level.",
     );
-  for (const option of OPTIONS) run.option(flagsOf(option), helpOf(option));
+  for (const option of OPTIONS) run.option(flagSyntax(option), flagHelp(option));
   run.action(async (_flags: unknown, command: Command) => {
-    const config = loadConfig(givenFlags(command), process.env);
+    const config = loadConfig(explicitFlags(command), process.env);
     armFailpoints(process.env["KVORUM_FAILPOINTS"]);
     if (config.image === "") {
       throw new ConfigError(
@@ -33,20 +33,20 @@ export function addRunCommand(program: Command): void {
 }
 
 /** Only what was typed: the environment comes before the defaults. */
-function givenFlags(command: Command): Readonly<Record<string, string>> {
-  const given: Record<string, string> = {};
+function explicitFlags(command: Command): Readonly<Record<string, string>> {
+  const values: Record<string, string> = {};
   for (const option of command.options) {
     const value = command.getOptionValue(option.attributeName()) as string | true | undefined;
     // A switch without a value is true.
-    if (value !== undefined) given[option.name()] = String(value);
+    if (value !== undefined) values[option.name()] = String(value);
   }
-  return given;
+  return values;
 }
 
-function flagsOf({ name, kind }: Option): string {
+function flagSyntax({ name, kind }: Option): string {
   return kind === "switch" ? `--${name} [true|false]` : `--${name} <${kind}>`;
 }
 
-function helpOf(option: Option): string {
+function flagHelp(option: Option): string {
   return `${option.help} (default: ${option.defaultShown ?? option.default})`;
 }

@@ -12,7 +12,7 @@ import { HealthServer } from "../observability/health-server.ts";
 import { operatorLogger, type Logger } from "../observability/logger.ts";
 import { OperatorMetrics } from "../observability/operator-metrics.ts";
 import { Registry } from "../observability/registry.ts";
-import type { OperatorParts, RunningControllers } from "./operator-parts.ts";
+import type { OperatorComponents, RunningControllers } from "./operator-parts.ts";
 import { startControllers } from "./start-controllers.ts";
 
 /** The lease that operators of one Kubernetes cluster are elected by. */
@@ -20,7 +20,7 @@ const LEASE_NAME = "kvorum-operator";
 const USER_AGENT = `kvorum-operator/${OPERATOR_VERSION} (${process.platform}/${process.arch})`;
 
 /** What an operator is started with. */
-export interface OperatorStart {
+export interface OperatorStartOptions {
   readonly config: Config;
   readonly connection: Connection;
   readonly namespace: string;
@@ -28,49 +28,51 @@ export interface OperatorStart {
 }
 
 /** Runs until a signal asks for the end, or until another operator leads: then the process ends at once. */
-export async function runOperator(start: OperatorStart): Promise<void> {
-  const { config, connection, namespace, identity } = start;
+export async function runOperator(options: OperatorStartOptions): Promise<void> {
+  const { config, connection, namespace, identity } = options;
   const stopSignal = nextStopSignal();
-  const logger = loggerOf(config);
-  endAtBugs(logger);
+  const logger = createLogger(config);
+  exitOnUnhandledErrors(logger);
   const registry = new Registry();
   registry.addProcessMetrics();
   const metrics = new OperatorMetrics(registry);
-  const leading = Promise.withResolvers<void>();
-  const elector = config.leaderElect ? electorOf(start, metrics, logger, leading.resolve) : undefined;
-  const parts = partsOf(start, logger, registry, metrics, () => elector?.isHolding() ?? true);
+  const leadershipAcquired = Promise.withResolvers<void>();
+  const elector = config.leaderElect
+    ? createLeaderElector(options, metrics, logger, leadershipAcquired.resolve)
+    : undefined;
+  const components = createComponents(options, logger, registry, metrics, () => elector?.isHolding() ?? true);
   let controllers: RunningControllers | undefined;
   const health = new HealthServer({
     metricsAddress: config.metricsAddr,
     healthAddress: config.healthAddr,
     registry,
-    live: [{ name: "ping", check: () => undefined }],
+    livenessChecks: [{ name: "ping", check: () => undefined }],
     // One that waits for the lead is ready to take it.
-    ready: [{ name: "controllers", check: () => controllers?.problem() }],
+    readinessChecks: [{ name: "controllers", check: () => controllers?.problem() }],
   });
   const listening = (await health.start()).map(({ address, port }) => `${address}:${String(port)}`);
-  const about = { version: OPERATOR_VERSION, server: connection.server, namespace, identity, listening };
-  logger.info("starting kvorum-operator", about);
+  const logFields = { version: OPERATOR_VERSION, server: connection.server, namespace, identity, listening };
+  logger.info("starting kvorum-operator", logFields);
   if (elector) elector.start();
-  else leading.resolve();
-  const isLeading = await Promise.race([leading.promise.then(() => true), stopSignal.then(() => false)]);
-  if (isLeading) controllers = await startControllers(parts);
+  else leadershipAcquired.resolve();
+  const isLeading = await Promise.race([leadershipAcquired.promise.then(() => true), stopSignal.then(() => false)]);
+  if (isLeading) controllers = await startControllers(components);
   logger.info("stopping kvorum-operator", { signal: await stopSignal });
   await controllers?.stop(config.shutdownGrace);
-  await parts.events.flush();
+  await components.events.flush();
   // Last, when nothing acts any more: another operator begins at once.
   await elector?.stop();
   process.exit(0);
 }
 
-function partsOf(
-  { config, connection, namespace, identity }: OperatorStart,
+function createComponents(
+  { config, connection, namespace, identity }: OperatorStartOptions,
   logger: Logger,
   registry: Registry,
   metrics: OperatorMetrics,
   isLeader: () => boolean,
-): OperatorParts {
-  const client = clientOf(connection, metrics, isLeader);
+): OperatorComponents {
+  const client = createKubeClient(connection, metrics, isLeader);
   const events = new EventRecorder({
     client,
     clock: systemClock,
@@ -79,35 +81,35 @@ function partsOf(
       logger.debug("dropped an event", { event: reason, object: regarding.metadata.name, why }),
   });
   const clusterMetrics = new ClusterMetrics(registry);
-  const world = { clock: systemClock, random: Math.random, isLeader };
-  return { config, namespace, client, events, logger, metrics, clusterMetrics, ...world };
+  const dependencies = { clock: systemClock, random: Math.random, isLeader };
+  return { config, namespace, client, events, logger, metrics, clusterMetrics, ...dependencies };
 }
 
-function clientOf(connection: Connection, metrics: OperatorMetrics, mayWrite: () => boolean): KubeClient {
+function createKubeClient(connection: Connection, metrics: OperatorMetrics, mayWrite: () => boolean): KubeClient {
   return new KubeClient({
     connection,
     clock: systemClock,
     random: Math.random,
     userAgent: USER_AGENT,
-    observe: (call) => metrics.apiCall(call),
+    observe: (call) => metrics.recordApiCall(call),
     mayWrite,
   });
 }
 
-function electorOf(
-  { config, connection, namespace, identity }: OperatorStart,
+function createLeaderElector(
+  { config, connection, namespace, identity }: OperatorStartOptions,
   metrics: OperatorMetrics,
   logger: Logger,
   onAcquired: () => void,
 ): LeaderElector {
   return new LeaderElector({
-    client: clientOf(connection, metrics, () => true),
+    client: createKubeClient(connection, metrics, () => true),
     clock: systemClock,
     random: Math.random,
     lease: { namespace: config.leaderElectionNamespace || namespace, name: LEASE_NAME },
     identity: `${identity}_${randomUUID()}`,
     onAcquired: () => {
-      metrics.leading(true);
+      metrics.setLeader(true);
       logger.info("acquired the leader lease");
       onAcquired();
     },
@@ -120,9 +122,9 @@ function electorOf(
   });
 }
 
-function loggerOf({ logLevel, logFormat }: Config): Logger {
-  const auto = process.stderr.isTTY ? "text" : "json";
-  const format = logFormat === "auto" ? auto : logFormat;
+function createLogger({ logLevel, logFormat }: Config): Logger {
+  const autoFormat = process.stderr.isTTY ? "text" : "json";
+  const format = logFormat === "auto" ? autoFormat : logFormat;
   // Synchronous: a line that explains an exit must not be lost in it.
   return operatorLogger({ level: logLevel, format, destination: standardStream("stderr") });
 }
@@ -135,12 +137,12 @@ function nextStopSignal(): Promise<NodeJS.Signals> {
 }
 
 /** A broken invariant ends the process; Kubernetes starts it again. */
-function endAtBugs(logger: Logger): void {
-  const end = (error: unknown): void => {
+function exitOnUnhandledErrors(logger: Logger): void {
+  const logAndExit = (error: unknown): void => {
     const stack = error instanceof Error ? error.stack : undefined;
     logger.error("unexpected error; exiting", { error, stack });
     process.exit(1);
   };
-  process.on("uncaughtException", end);
-  process.on("unhandledRejection", end);
+  process.on("uncaughtException", logAndExit);
+  process.on("unhandledRejection", logAndExit);
 }

@@ -5,15 +5,15 @@ import { OPERATOR_VERSION } from "../config/version.ts";
 import { EndpointClients } from "../etcd/endpoint-clients.ts";
 import { peerRequest } from "../etcd/peer-request.ts";
 import { generatePermitKey, PermitSigner } from "../etcd/permit-signer.ts";
-import { ReleaseMemory } from "../etcd/release-memory.ts";
+import { PodVersionCache } from "../etcd/release-memory.ts";
 import { Applier } from "../kube/applier.ts";
 import { permitKey } from "../kube/permit-key.ts";
 import { podNamespace } from "./in-cluster-connection.ts";
-import type { OperatorParts, RunningControllers } from "./operator-parts.ts";
+import type { OperatorComponents, RunningControllers } from "./operator-parts.ts";
 
 /** Starts everything that acts. Called once, when this process has become the leader. */
-export async function startControllers(parts: OperatorParts): Promise<RunningControllers> {
-  const { config, namespace, client, events, logger, metrics, clusterMetrics, clock, random, isLeader } = parts;
+export async function startControllers(components: OperatorComponents): Promise<RunningControllers> {
+  const { config, namespace, client, events, logger, metrics, clusterMetrics, clock, random, isLeader } = components;
   const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey));
   const ownNamespace = await podNamespace();
   if (ownNamespace === undefined)
@@ -27,7 +27,7 @@ export async function startControllers(parts: OperatorParts): Promise<RunningCon
     clock,
     random,
     onProblem: (kind, problem, error) => {
-      metrics.watchProblem(kind);
+      metrics.recordWatchProblem(kind);
       logger.warn(problem, { kind, error });
     },
   });
@@ -39,8 +39,8 @@ export async function startControllers(parts: OperatorParts): Promise<RunningCon
       applier: new Applier(client),
       events,
       members: new EndpointClients(),
-      askPeer: peerRequest,
-      releases: new ReleaseMemory(),
+      requestPeer: peerRequest,
+      podVersions: new PodVersionCache(),
       signer,
       platform: {
         image: config.image,

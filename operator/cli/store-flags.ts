@@ -1,19 +1,22 @@
 import type { Command } from "commander";
 import type { StoreFlags } from "../backup/open-store.ts";
 import type { JobEnvironment } from "../backup/job-result.ts";
-import { JobFailed } from "./job-failed.ts";
+import { JobFailedError } from "./job-failed.ts";
 import type { Terminal } from "./terminal.ts";
 
 /**
  * The flags that tell a command of a Job about its store, and where its result goes. The work itself is imported when it
  * runs: the operator, which is the same program, has no use for an S3 client and a database in its memory.
  */
-export function addStoreFlags(command: Command): Command {
-  return addPlaceFlags(command).requiredOption("--key <key>", "key of the snapshot, relative to the store's prefix");
+export function addSnapshotFlags(command: Command): Command {
+  return addStoreLocationFlags(command).requiredOption(
+    "--key <key>",
+    "key of the snapshot, relative to the store's prefix",
+  );
 }
 
 /** The same for a command that is about no certain snapshot. */
-export function addPlaceFlags(command: Command): Command {
+export function addStoreLocationFlags(command: Command): Command {
   return command
     .requiredOption("--store <url>", "URL of the store: s3://bucket/prefix, az://container/prefix or file:///directory")
     .option("--s3-endpoint <url>", "URL of the S3 server (default: AWS)")
@@ -49,22 +52,22 @@ export const WORK_FOLDER = "/tmp";
 const EXIT_BY_SIGTERM = 143;
 
 /** Runs the work of a command; what it does not come to is a JobFailed. */
-export async function runWork<F extends StoreFlags>(
+export async function runJobCommand<F extends StoreFlags>(
   work: (flags: F, environment: JobEnvironment) => Promise<number>,
   flags: F & { readonly resultFile?: string },
   { out }: Terminal,
 ): Promise<void> {
   const log = (line: string): void => out(`${line}\n`);
-  process.once("SIGTERM", end);
+  process.once("SIGTERM", exitOnSigterm);
   try {
     const exitCode = await work(flags, { log, resultFile: flags.resultFile });
-    if (exitCode !== 0) throw new JobFailed(exitCode);
+    if (exitCode !== 0) throw new JobFailedError(exitCode);
   } finally {
-    process.off("SIGTERM", end);
+    process.off("SIGTERM", exitOnSigterm);
   }
 }
 
 /** A container's first process is not ended by the signal itself. */
-function end(): never {
+function exitOnSigterm(): never {
   process.exit(EXIT_BY_SIGTERM);
 }

@@ -29,9 +29,9 @@ export function loadConfig(
   const problems: string[] = [];
   const config: Record<string, unknown> = {};
   for (const option of OPTIONS) {
-    const given = givenText(option, flags, environment);
-    const parsed = parseOption(option, given.text);
-    if ("problem" in parsed) problems.push(`${given.where} ${parsed.problem}, not "${given.text}"`);
+    const raw = resolveRawValue(option, flags, environment);
+    const parsed = parseOption(option, raw.text);
+    if ("problem" in parsed) problems.push(`${raw.source} ${parsed.problem}, not "${raw.text}"`);
     else config[camelCase(option.name)] = parsed.value;
   }
   if (problems.length > 0) throw new ConfigError(problems.join("\n"));
@@ -43,15 +43,15 @@ function camelCase(name: string): string {
   return name.replaceAll(/-(.)/g, (_dash, letter: string) => letter.toUpperCase());
 }
 
-function givenText(
+function resolveRawValue(
   option: Option,
   flags: Readonly<Record<string, string | undefined>>,
   environment: Readonly<Record<string, string | undefined>>,
-): { readonly text: string; readonly where: string } {
+): { readonly text: string; readonly source: string } {
   const flag = flags[option.name];
-  if (flag !== undefined) return { text: flag, where: `--${option.name}` };
+  if (flag !== undefined) return { text: flag, source: `--${option.name}` };
   const variable = environmentName(option);
-  const set = environment[variable];
-  if (set !== undefined && set !== "") return { text: set, where: variable };
-  return { text: option.default, where: `--${option.name}` };
+  const environmentValue = environment[variable];
+  if (environmentValue !== undefined && environmentValue !== "") return { text: environmentValue, source: variable };
+  return { text: option.default, source: `--${option.name}` };
 }

@@ -12,32 +12,32 @@ export class FailpointError extends Error {
 }
 
 /** What a shell says of a process that died of signal 9. */
-const KILLED = 137;
+const EXIT_BY_SIGKILL = 137;
 
 /** Undefined unless a test has armed something: then a failpoint costs one comparison. */
-let armed: ((name: FailpointName) => Promise<void> | undefined) | undefined;
+let handler: ((name: FailpointName) => Promise<void> | undefined) | undefined;
 
 /**
  * `await failpoint("after-add-learner")` marks a place between two steps. Nothing happens there unless the process was
  * started with it in KVORUM_FAILPOINTS.
  */
 export function failpoint(name: FailpointName): Promise<void> | undefined {
-  return armed?.(name);
+  return handler?.(name);
 }
 
 /** Arms the failpoints of KVORUM_FAILPOINTS, for the whole process; none if it is undefined or empty. */
 export function armFailpoints(text: string | undefined): void {
-  if (text === undefined || text.trim() === "") return hearFailpoints(undefined);
+  if (text === undefined || text.trim() === "") return setFailpointListener(undefined);
   const points = parseFailpoints(text);
-  armed = (name) => act(name, points.get(name));
+  handler = (name) => runAction(name, points.get(name));
 }
 
 /** Calls that with every failpoint that is passed, instead of what was armed; what it throws is thrown there. */
-export function hearFailpoints(hear: ((name: FailpointName) => void) | undefined): void {
-  armed =
-    hear &&
+export function setFailpointListener(listener: ((name: FailpointName) => void) | undefined): void {
+  handler =
+    listener &&
     ((name) => {
-      hear(name);
+      listener(name);
       return undefined;
     });
 }
@@ -68,7 +68,7 @@ function isFailpoint(name: string): name is FailpointName {
   return Object.hasOwn(FAILPOINTS, name);
 }
 
-async function act(name: FailpointName, action: FailpointAction | undefined): Promise<void> {
+async function runAction(name: FailpointName, action: FailpointAction | undefined): Promise<void> {
   if (!action) return;
   process.stderr.write(`failpoint ${name}: ${action.kind}\n`);
   switch (action.kind) {
@@ -76,7 +76,7 @@ async function act(name: FailpointName, action: FailpointAction | undefined): Pr
       process.kill(process.pid, "SIGKILL");
       // The first process of a container cannot kill itself: it leaves as if it had been, with nothing cleaned up.
       process.removeAllListeners("exit");
-      process.exit(KILLED);
+      process.exit(EXIT_BY_SIGKILL);
     case "error":
       throw new FailpointError(`failpoint ${name}: ${FAILPOINTS[name]}`);
     case "pause":

@@ -96,8 +96,8 @@ function parseDuration({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text:
 /** As in Go: `:8080` is every address of the machine, `0` is nowhere. */
 function parseAddress(text: string): Parsed {
   if (text === "0") return { value: undefined };
-  const [, bracketed, plain = "", digits = ""] = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(text) ?? [];
+  const [, bracketed, unbracketed = "", digits = ""] = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(text) ?? [];
   const port = Number(digits);
   if (digits === "" || port > 65_535) return { problem: "must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it" };
-  return { value: { host: bracketed ?? plain, port } };
+  return { value: { host: bracketed ?? unbracketed, port } };
 }

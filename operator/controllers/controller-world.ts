@@ -1,7 +1,7 @@
 import type { EndpointClients } from "../etcd/endpoint-clients.ts";
 import type { PeerRequest } from "../etcd/peer-request.ts";
 import type { PermitSigner } from "../etcd/permit-signer.ts";
-import type { ReleaseMemory } from "../etcd/release-memory.ts";
+import type { PodVersionCache } from "../etcd/release-memory.ts";
 import type { Applier } from "../kube/applier.ts";
 import type { Clock } from "../kube/clock.ts";
 import type { EventRecorder } from "../kube/event-recorder.ts";
@@ -12,7 +12,7 @@ import type { Platform } from "../resources/platform.ts";
 import type { Informers } from "./informers.ts";
 
 /** What controllers act with. */
-export interface ControllerWorld {
+export interface ControllerDependencies {
   readonly client: KubeClient;
   readonly informers: Informers;
   readonly applier: Applier;
@@ -20,8 +20,8 @@ export interface ControllerWorld {
   /** Connections to members, kept from one look to the next. */
   readonly members: EndpointClients;
   /** Asks a pod's peer port. */
-  readonly askPeer: PeerRequest;
-  readonly releases: ReleaseMemory;
+  readonly requestPeer: PeerRequest;
+  readonly podVersions: PodVersionCache;
   readonly signer: PermitSigner;
   readonly platform: Platform;
   readonly clusterMetrics: ClusterMetrics;

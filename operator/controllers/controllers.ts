@@ -1,10 +1,10 @@
 import type { Clock } from "../kube/clock.ts";
-import { isFault, retryAfterOf } from "../kube/kube-error.ts";
+import { isFault, retryAfterDelayMs } from "../kube/kube-error.ts";
 import { WorkQueue, type WorkResult } from "../kube/work-queue.ts";
 import type { Logger } from "../observability/logger.ts";
 import type { OperatorMetrics } from "../observability/operator-metrics.ts";
 import { feedBackupQueues } from "./backup/backup-queues.ts";
-import type { ControllerWorld } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-world.ts";
 import { EtcdBackupController } from "./backup/etcd-backup-controller.ts";
 import { EtcdBackupScheduleController } from "./backup/etcd-backup-schedule-controller.ts";
 import { EtcdClusterController } from "./cluster/etcd-cluster-controller.ts";
@@ -31,14 +31,14 @@ export interface ControllerSettings {
  * resource that it affects is queued for a reconcile.
  */
 export class Controllers {
-  readonly #world: ControllerWorld;
+  readonly #dependencies: ControllerDependencies;
   readonly #queues: readonly WorkQueue[];
 
-  constructor(world: ControllerWorld, settings: ControllerSettings) {
-    this.#world = world;
-    const { informers } = world;
-    const cluster = new EtcdClusterController(world);
-    const clusters = queueOf("etcdcluster", world, settings, (key) => cluster.reconcile(key));
+  constructor(dependencies: ControllerDependencies, settings: ControllerSettings) {
+    this.#dependencies = dependencies;
+    const { informers } = dependencies;
+    const cluster = new EtcdClusterController(dependencies);
+    const clusters = createQueue("etcdcluster", dependencies, settings, (key) => cluster.reconcile(key));
     informers.clusters.onChange((key) => clusters.add(key));
     for (const owned of [
       informers.statefulSets,
@@ -50,47 +50,47 @@ export class Controllers {
       informers.networkPolicies,
       informers.disruptionBudgets,
       informers.secrets,
-      informers.authorities,
-      informers.broughtCertificates,
+      informers.providedCAs,
+      informers.providedCertificates,
     ])
       owned.onIndexChange(BY_CLUSTER, (key) => clusters.add(key));
-    const backup = new EtcdBackupController(world);
-    const schedule = new EtcdBackupScheduleController(world);
-    const restore = new EtcdRestoreController(world);
+    const backup = new EtcdBackupController(dependencies);
+    const schedule = new EtcdBackupScheduleController(dependencies);
+    const restore = new EtcdRestoreController(dependencies);
     const queues = {
       clusters,
-      backups: queueOf("etcdbackup", world, settings, (key) => backup.reconcile(key)),
-      schedules: queueOf("etcdbackupschedule", world, settings, (key) => schedule.reconcile(key)),
-      restores: queueOf("etcdrestore", world, settings, (key) => restore.reconcile(key)),
+      backups: createQueue("etcdbackup", dependencies, settings, (key) => backup.reconcile(key)),
+      schedules: createQueue("etcdbackupschedule", dependencies, settings, (key) => schedule.reconcile(key)),
+      restores: createQueue("etcdrestore", dependencies, settings, (key) => restore.reconcile(key)),
     };
     feedBackupQueues(informers, queues);
-    const user = new EtcdUserController(world);
-    const users = queueOf("etcduser", world, settings, (key) => user.reconcile(key));
+    const user = new EtcdUserController(dependencies);
+    const users = createQueue("etcduser", dependencies, settings, (key) => user.reconcile(key));
     feedUserQueue(informers, users);
     this.#queues = [...Object.values(queues), users];
   }
 
   /** Starts the informers, waits until their caches have synced, and then starts reconciling. */
   async start(): Promise<void> {
-    this.#world.informers.start();
-    await this.#world.informers.synced();
+    this.#dependencies.informers.start();
+    await this.#dependencies.informers.synced();
     for (const queue of this.#queues) queue.start();
   }
 
   /** Why the controllers are not ready, or undefined if they are. */
   problem(): string | undefined {
-    return this.#world.informers.hasSynced ? undefined : "the caches have not synced yet";
+    return this.#dependencies.informers.hasSynced ? undefined : "the caches have not synced yet";
   }
 
   /** Starts no new reconciles. Resolves when the running ones have finished, at the latest soon after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     await Promise.all(this.#queues.map((queue) => queue.stop(graceMs)));
-    this.#world.informers.stop();
-    this.#world.members.close();
+    this.#dependencies.informers.stop();
+    this.#dependencies.members.close();
   }
 }
 
-function queueOf(
+function createQueue(
   name: string,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   { concurrency, metrics, random }: ControllerSettings,
@@ -101,7 +101,7 @@ function queueOf(
     concurrency,
     clock,
     random,
-    retryAfterOf,
+    retryAfterDelayMs,
     observer: metrics.controller(name),
     onError: (key, error, failures, retryMs) => {
       const level = failures > QUIET_FAILURES ? "warn" : isFault(error, "Conflict", "NotFound") ? "debug" : "info";

@@ -1,6 +1,6 @@
 import { secretKind } from "../kube/kinds.ts";
 import { LABELS } from "../types/names.ts";
-import type { ControllerWorld } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-world.ts";
 
 /** A Secret's data in base64, or why it cannot be used. */
 export type ExternalSecret =
@@ -12,7 +12,7 @@ export type ExternalSecret =
  * password of the namespace sent to their own server.
  */
 export async function externalSecret(
-  { client }: Pick<ControllerWorld, "client">,
+  { client }: Pick<ControllerDependencies, "client">,
   namespace: string,
   name: string,
 ): Promise<ExternalSecret> {

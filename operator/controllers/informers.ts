@@ -66,37 +66,37 @@ export class Informers {
   readonly networkPolicies;
   readonly secrets;
   /** Secrets with user-provided CAs. A label on each names its cluster. */
-  readonly authorities;
+  readonly providedCAs;
   /** Secrets with user-provided certificates, labeled in the same way. */
-  readonly broughtCertificates;
+  readonly providedCertificates;
   readonly jobs;
   readonly #all: readonly Pick<Informer<KubeObject>, "start" | "stop" | "synced" | "hasSynced">[];
 
   constructor(settings: InformerSettings) {
-    const own = <T extends KubeObject>(kind: ResourceKind<T>, indexes: Indexes<T> = {}): Informer<T> =>
-      informer(settings, kind, undefined, indexes);
-    const made = <T extends KubeObject>(kind: ResourceKind<T>, indexes: Indexes<T> = {}): Informer<T> =>
-      informer(settings, kind, `${LABELS.managedBy}=${FIELD_MANAGER}`, indexes);
-    this.clusters = own(clusterKind);
-    this.backups = own(backupKind, BACKUP_INDEXES);
-    this.schedules = own(backupScheduleKind, SCHEDULE_INDEXES);
-    this.stores = own(backupStoreKind);
-    this.restores = own(restoreKind, RESTORE_INDEXES);
-    this.users = own(userKind, USER_INDEXES);
-    this.statefulSets = made(statefulSetKind);
-    this.pods = made(podKind, JOB_INDEXES);
-    this.claims = made(claimKind);
-    this.services = made(serviceKind);
-    this.configMaps = made(configMapKind);
-    this.serviceAccounts = made(serviceAccountKind);
-    this.disruptionBudgets = made(disruptionBudgetKind);
-    this.networkPolicies = made(networkPolicyKind);
-    this.secrets = made(secretKind);
-    const brought = (label: string) =>
-      informer(settings, secretKind, label, { [BY_CLUSTER]: (secret) => clusterIn(secret, label) });
-    this.authorities = brought(LABELS.authorityOf);
-    this.broughtCertificates = brought(LABELS.certificateOf);
-    this.jobs = made(jobKind, JOB_INDEXES);
+    const watchAll = <T extends KubeObject>(kind: ResourceKind<T>, indexes: Indexes<T> = {}): Informer<T> =>
+      createInformer(settings, kind, undefined, indexes);
+    const watchManaged = <T extends KubeObject>(kind: ResourceKind<T>, indexes: Indexes<T> = {}): Informer<T> =>
+      createInformer(settings, kind, `${LABELS.managedBy}=${FIELD_MANAGER}`, indexes);
+    this.clusters = watchAll(clusterKind);
+    this.backups = watchAll(backupKind, BACKUP_INDEXES);
+    this.schedules = watchAll(backupScheduleKind, SCHEDULE_INDEXES);
+    this.stores = watchAll(backupStoreKind);
+    this.restores = watchAll(restoreKind, RESTORE_INDEXES);
+    this.users = watchAll(userKind, USER_INDEXES);
+    this.statefulSets = watchManaged(statefulSetKind);
+    this.pods = watchManaged(podKind, JOB_INDEXES);
+    this.claims = watchManaged(claimKind);
+    this.services = watchManaged(serviceKind);
+    this.configMaps = watchManaged(configMapKind);
+    this.serviceAccounts = watchManaged(serviceAccountKind);
+    this.disruptionBudgets = watchManaged(disruptionBudgetKind);
+    this.networkPolicies = watchManaged(networkPolicyKind);
+    this.secrets = watchManaged(secretKind);
+    const watchProvided = (label: string) =>
+      createInformer(settings, secretKind, label, { [BY_CLUSTER]: (secret) => clusterKeysFromLabel(secret, label) });
+    this.providedCAs = watchProvided(LABELS.authorityOf);
+    this.providedCertificates = watchProvided(LABELS.certificateOf);
+    this.jobs = watchManaged(jobKind, JOB_INDEXES);
     this.#all = [
       this.clusters,
       this.backups,
@@ -113,18 +113,18 @@ export class Informers {
       this.disruptionBudgets,
       this.networkPolicies,
       this.secrets,
-      this.authorities,
-      this.broughtCertificates,
+      this.providedCAs,
+      this.providedCertificates,
       this.jobs,
     ];
   }
 
   start(): void {
-    for (const each of this.#all) each.start();
+    for (const informer of this.#all) informer.start();
   }
 
   stop(): void {
-    for (const each of this.#all) each.stop();
+    for (const informer of this.#all) informer.stop();
   }
 
   get hasSynced(): boolean {
@@ -133,11 +133,11 @@ export class Informers {
 
   /** Resolves when every cache has synced. Until then, an object that is missing from a cache may still exist. */
   async synced(): Promise<void> {
-    await Promise.all(this.#all.map((each) => each.synced()));
+    await Promise.all(this.#all.map((informer) => informer.synced()));
   }
 }
 
-function informer<T extends KubeObject>(
+function createInformer<T extends KubeObject>(
   { client, namespaces, resyncPeriodMs, clock, random, onProblem }: InformerSettings,
   kind: ResourceKind<T>,
   labelSelector: string | undefined,
@@ -148,7 +148,7 @@ function informer<T extends KubeObject>(
     kind,
     namespaces,
     ...(labelSelector !== undefined && { labelSelector }),
-    indexes: { [BY_CLUSTER]: clusterOf, ...indexes },
+    indexes: { [BY_CLUSTER]: clusterIndexKeys, ...indexes },
     resyncPeriodMs,
     clock,
     random,
@@ -156,11 +156,11 @@ function informer<T extends KubeObject>(
   });
 }
 
-function clusterOf(object: KubeObject): readonly string[] {
-  return clusterIn(object, LABELS.cluster);
+function clusterIndexKeys(object: KubeObject): readonly string[] {
+  return clusterKeysFromLabel(object, LABELS.cluster);
 }
 
-function clusterIn({ metadata: { namespace = "", labels } }: KubeObject, label: string): readonly string[] {
+function clusterKeysFromLabel({ metadata: { namespace = "", labels } }: KubeObject, label: string): readonly string[] {
   const name = labels?.[label];
   return name === undefined ? [] : [keyText({ namespace, name })];
 }

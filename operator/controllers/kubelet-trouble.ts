@@ -1,9 +1,9 @@
 import type { podKind } from "../kube/kinds.ts";
 
 /** What a container is said to wait for while nothing is the matter with it. */
-const BEGINNING: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
+const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
 /** As much of somebody else's words as a condition can bear. */
-const WORDS_MAX = 300;
+const MAX_MESSAGE_LENGTH = 300;
 
 type PodStatus = NonNullable<(typeof podKind)["objects"]>["status"];
 type ContainerStatus = NonNullable<NonNullable<PodStatus>["containerStatuses"]>[number];
@@ -12,29 +12,32 @@ type ContainerStatus = NonNullable<NonNullable<PodStatus>["containerStatuses"]>[
  * Why a member's container does not run, as its kubelet or the scheduler says; undefined while nothing is said to be the
  * matter. Says the same for as long as the matter is the same: the kubelet's own text of a crash loop counts seconds.
  */
-export function kubeletTrouble({ status }: { readonly status?: PodStatus }): string | undefined {
+export function podFailureReason({ status }: { readonly status?: PodStatus }): string | undefined {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const [trouble] = containers.flatMap((container) => containerTrouble(container) ?? []);
-  if (trouble !== undefined) return trouble;
+  const [failure] = containers.flatMap((container) => containerFailureReason(container) ?? []);
+  if (failure !== undefined) return failure;
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status !== "False") return undefined;
-  return said(scheduled.reason ?? "Unschedulable", scheduled.message);
+  return formatReason(scheduled.reason ?? "Unschedulable", scheduled.message);
 }
 
-function containerTrouble({ state, lastState }: ContainerStatus): string | undefined {
+function containerFailureReason({ state, lastState }: ContainerStatus): string | undefined {
   const { waiting, terminated } = state ?? {};
-  const ended = terminated ?? lastState?.terminated;
+  const termination = terminated ?? lastState?.terminated;
   const isCrashing = waiting?.reason === "CrashLoopBackOff" || terminated !== undefined;
-  if (isCrashing && ended && ended.exitCode !== 0) {
-    const reason = waiting?.reason ?? ended.reason ?? "Error";
-    const last = ended.message?.trimEnd().split("\n").at(-1) ?? "";
-    return said(`${reason}, exit code ${String(ended.exitCode)}`, last === "" ? ended.reason : last);
+  if (isCrashing && termination && termination.exitCode !== 0) {
+    const reason = waiting?.reason ?? termination.reason ?? "Error";
+    const lastLine = termination.message?.trimEnd().split("\n").at(-1) ?? "";
+    return formatReason(
+      `${reason}, exit code ${String(termination.exitCode)}`,
+      lastLine === "" ? termination.reason : lastLine,
+    );
   }
-  if (waiting?.reason === undefined || BEGINNING.has(waiting.reason)) return undefined;
-  return said(waiting.reason, waiting.message);
+  if (waiting?.reason === undefined || STARTING_REASONS.has(waiting.reason)) return undefined;
+  return formatReason(waiting.reason, waiting.message);
 }
 
-function said(reason: string, words = ""): string {
-  const short = words.length > WORDS_MAX ? `${words.slice(0, WORDS_MAX)}…` : words;
-  return short === "" ? reason : `${reason}: ${short}`;
+function formatReason(reason: string, message = ""): string {
+  const truncated = message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message;
+  return truncated === "" ? reason : `${reason}: ${truncated}`;
 }

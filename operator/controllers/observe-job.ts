@@ -1,7 +1,7 @@
 import type { JobOutcome } from "../plan/backup/job-outcome.ts";
 import { jobOutcome, type StoredJob } from "./backup/backup-job-outcome.ts";
 import type { StoredPod } from "./cluster/cluster-objects.ts";
-import type { ControllerWorld } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-world.ts";
 import { creationFailure } from "./cluster/observe/pod-creation-trouble.ts";
 
 /** A Job that has no pod after this time is asked why. */
@@ -9,10 +9,10 @@ const POD_EXPECTED_MS = 10_000;
 
 /** How a Job stands. One without a pod, for want of its ServiceAccount or by a quota, says so in events alone. */
 export async function observeJob(
-  { client, clock }: Pick<ControllerWorld, "client" | "clock">,
+  { client, clock }: Pick<ControllerDependencies, "client" | "clock">,
   job: StoredJob | undefined,
   pods: readonly StoredPod[],
-  beginLimitMs?: number,
+  startTimeoutMs?: number,
 ): Promise<JobOutcome> {
   const nowMs = clock.unixMs();
   const isLate = job && nowMs - Date.parse(job.metadata.creationTimestamp ?? "") >= POD_EXPECTED_MS;
@@ -20,7 +20,7 @@ export async function observeJob(
     ({ metadata, status }) =>
       status?.phase !== "Failed" && metadata.ownerReferences?.some(({ uid }) => uid === job?.metadata.uid),
   );
-  const isOver = job?.status?.conditions?.some(({ status }) => status === "True") === true;
-  const refusal = isLate && !hasPod && !isOver ? await creationFailure(client, "Job", job.metadata) : undefined;
-  return jobOutcome(job, pods, nowMs, refusal, beginLimitMs);
+  const isFinished = job?.status?.conditions?.some(({ status }) => status === "True") === true;
+  const refusal = isLate && !hasPod && !isFinished ? await creationFailure(client, "Job", job.metadata) : undefined;
+  return jobOutcome(job, pods, nowMs, refusal, startTimeoutMs);
 }

@@ -15,6 +15,6 @@ export function ownObject<T extends KubeObject>({ metadata: { uid } }: Owner, ob
 /** Whether the operator made the object for a cluster of that name, and nothing owns it, as after `--cascade=orphan`. */
 export function isOwnerless(clusterName: string, { metadata }: KubeObject): boolean {
   const { labels, ownerReferences = [] } = metadata;
-  const isOurs = labels?.[LABELS.managedBy] === FIELD_MANAGER && labels[LABELS.cluster] === clusterName;
-  return isOurs && !ownerReferences.some(({ controller }) => controller === true);
+  const isManaged = labels?.[LABELS.managedBy] === FIELD_MANAGER && labels[LABELS.cluster] === clusterName;
+  return isManaged && !ownerReferences.some(({ controller }) => controller === true);
 }

@@ -1,23 +1,23 @@
 /** What was learned of objects, by their UIDs, and counts for a while: asking for it has its price. */
-export class RecentAnswers<T> {
+export class ExpiringCache<T> {
   readonly #maxAgeMs: number;
-  readonly #answers = new Map<string, { readonly value: T; readonly atMs: number }>();
+  readonly #entries = new Map<string, { readonly value: T; readonly atMs: number }>();
 
   constructor(maxAgeMs: number) {
     this.#maxAgeMs = maxAgeMs;
   }
 
   /** `nowMs` is of the same clock as when it was noted. */
-  of(uid: string, nowMs: number): T | undefined {
-    const answer = this.#answers.get(uid);
-    return answer && nowMs - answer.atMs < this.#maxAgeMs ? answer.value : undefined;
+  get(uid: string, nowMs: number): T | undefined {
+    const entry = this.#entries.get(uid);
+    return entry && nowMs - entry.atMs < this.#maxAgeMs ? entry.value : undefined;
   }
 
-  note(uid: string, value: T, nowMs: number): void {
-    this.#answers.set(uid, { value, atMs: nowMs });
+  set(uid: string, value: T, nowMs: number): void {
+    this.#entries.set(uid, { value, atMs: nowMs });
   }
 
   forget(uid: string): void {
-    this.#answers.delete(uid);
+    this.#entries.delete(uid);
   }
 }

@@ -5,23 +5,24 @@ import { ForeignObjectError } from "./foreign-object-error.ts";
 import { UnfitSecretError } from "./tls/unfit-secret-error.ts";
 
 /** As much of the API server's words as a condition can bear. */
-const WORDS_MAX = 600;
+const MAX_MESSAGE_LENGTH = 600;
 
 /** What is not taken, and why, in words. */
-export type RefusalWords = Pick<Refusal, "reason" | "message">;
+export type RefusalDetails = Pick<Refusal, "reason" | "message">;
 
 /**
  * Why a step cannot be done, if that is for as long as nobody does anything about it: the API server forbids it or finds it
  * invalid, a quota or an admission webhook is in the way, or something that belongs to somebody else. Undefined: it was
  * another kind of failure, and the next look decides anew.
  */
-export function refusalOf(error: unknown, step: Step): RefusalWords | undefined {
+export function stepRefusal(error: unknown, step: Step): RefusalDetails | undefined {
   if (error instanceof ForeignObjectError) return { reason: "ForeignObject", message: error.message };
   if (error instanceof UnfitSecretError) return { reason: "ObjectRefused", message: error.message };
   // The status was written just before, so it is not the server that is away.
   if (!isRefusal(error)) return undefined;
-  const words = error.message.length > WORDS_MAX ? `${error.message.slice(0, WORDS_MAX)}…` : error.message;
-  return { reason: "ObjectRefused", message: `the API server rejected the request to ${words}${adviceOn(step)}` };
+  const truncated =
+    error.message.length > MAX_MESSAGE_LENGTH ? `${error.message.slice(0, MAX_MESSAGE_LENGTH)}…` : error.message;
+  return { reason: "ObjectRefused", message: `the API server rejected the request to ${truncated}${adviceFor(step)}` };
 }
 
 /** Whether a write was turned down. A webhook that does not answer shows as an error of the server, or as a time-out. */
@@ -31,7 +32,7 @@ export function isRefusal(error: unknown): error is KubeError {
   );
 }
 
-function adviceOn(step: Step): string {
+function adviceFor(step: Step): string {
   const isGrowth = step.kind === "ApplyObject" && step.object === "PersistentVolumeClaim";
   return isGrowth ? " (to cancel the expansion, revert spec.storage.size or remove spec.storage.autoGrow)" : "";
 }

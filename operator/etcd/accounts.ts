@@ -1,7 +1,7 @@
 import type { Client } from "../../server/client/client.ts";
 import type { AccountChange, KeyPermission, UserAccount } from "../types/user-account.ts";
 import { AUTH_TIMEOUT_MS } from "./authentication.ts";
-import { resultOf, succeeded, type EtcdFailureKind, type EtcdResult } from "./etcd-failure.ts";
+import { toEtcdResult, succeeded, type EtcdFailureKind, type EtcdResult } from "./etcd-failure.ts";
 import { newPassword } from "./password.ts";
 
 /** Names of a user and of the role of its own. */
@@ -19,19 +19,19 @@ const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
 /** Looks at a user and its role, as a quorum has them. */
 export async function readAccount({ auth }: Client, { user, role }: AccountNames): Promise<EtcdResult<UserAccount>> {
-  const foundRole = await resultOf(`reading role ${role}`, auth.roleGet({ role }, OPTIONS));
-  if (!foundRole.ok && foundRole.failure.kind !== "NotFound") return foundRole;
-  const foundUser = await resultOf(`reading user ${user}`, auth.userGet({ name: user }, OPTIONS));
-  if (!foundUser.ok && foundUser.failure.kind !== "NotFound") return foundUser;
+  const roleResult = await toEtcdResult(`reading role ${role}`, auth.roleGet({ role }, OPTIONS));
+  if (!roleResult.ok && roleResult.failure.kind !== "NotFound") return roleResult;
+  const userResult = await toEtcdResult(`reading user ${user}`, auth.userGet({ name: user }, OPTIONS));
+  if (!userResult.ok && userResult.failure.kind !== "NotFound") return userResult;
   return succeeded({
-    permissions: foundRole.ok
-      ? foundRole.value.perm.map(({ permType, key, rangeEnd }) => ({
+    permissions: roleResult.ok
+      ? roleResult.value.perm.map(({ permType, key, rangeEnd }) => ({
           access: ACCESS[permType],
           key: Buffer.from(key).toString("hex"),
           rangeEnd: Buffer.from(rangeEnd).toString("hex"),
         }))
       : undefined,
-    roles: foundUser.ok ? foundUser.value.roles : undefined,
+    roles: userResult.ok ? userResult.value.roles : undefined,
   });
 }
 
@@ -42,59 +42,75 @@ export async function changeAccount(
   changes: readonly AccountChange[],
 ): Promise<EtcdResult<void>> {
   for (const change of changes) {
-    const { doing, call, doneBefore } = callFor(client, names, change);
-    const result = await resultOf(doing, call);
-    if (!result.ok && result.failure.kind !== doneBefore) return result;
+    const { description, call, alreadyAppliedKind } = startChange(client, names, change);
+    const result = await toEtcdResult(description, call);
+    if (!result.ok && result.failure.kind !== alreadyAppliedKind) return result;
   }
   return succeeded(undefined);
 }
 
 interface ChangeCall {
-  readonly doing: string;
+  readonly description: string;
   readonly call: Promise<unknown>;
   /** What etcd answers if that was done already. */
-  readonly doneBefore?: EtcdFailureKind;
+  readonly alreadyAppliedKind?: EtcdFailureKind;
 }
 
-function callFor(
+function startChange(
   { auth }: Client,
   { user, role, hasPassword = false }: AccountNames,
   change: AccountChange,
 ): ChangeCall {
   switch (change.kind) {
     case "AddRole":
-      return { doing: `creating role ${role}`, call: auth.roleAdd({ name: role }, OPTIONS), doneBefore: "Conflict" };
+      return {
+        description: `creating role ${role}`,
+        call: auth.roleAdd({ name: role }, OPTIONS),
+        alreadyAppliedKind: "Conflict",
+      };
     case "Grant": {
-      const perm = wirePermission(change.permission);
-      return { doing: `updating role ${role}`, call: auth.roleGrantPermission({ name: role, perm }, OPTIONS) };
+      const perm = toWirePermission(change.permission);
+      return { description: `updating role ${role}`, call: auth.roleGrantPermission({ name: role, perm }, OPTIONS) };
     }
     case "Revoke": {
-      const { key, rangeEnd } = wirePermission(change.permission);
+      const { key, rangeEnd } = toWirePermission(change.permission);
       const call = auth.roleRevokePermission({ role, key, rangeEnd }, OPTIONS);
-      return { doing: `updating role ${role}`, call, doneBefore: "NotFound" };
+      return { description: `updating role ${role}`, call, alreadyAppliedKind: "NotFound" };
     }
     case "AddUser": {
       // Nobody knows this one; the Secret's takes its place.
       const login = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
       const call = auth.userAdd({ name: user, ...login }, OPTIONS);
-      return { doing: `creating user ${user}`, call, doneBefore: "Conflict" };
+      return { description: `creating user ${user}`, call, alreadyAppliedKind: "Conflict" };
     }
     case "GiveRole":
       return {
-        doing: `granting user ${user} the role ${change.role}`,
+        description: `granting user ${user} the role ${change.role}`,
         call: auth.userGrantRole({ user, role: change.role }, OPTIONS),
       };
     case "TakeRole": {
       const call = auth.userRevokeRole({ name: user, role: change.role }, OPTIONS);
-      return { doing: `revoking the role ${change.role} from user ${user}`, call, doneBefore: "NotFound" };
+      return {
+        description: `revoking the role ${change.role} from user ${user}`,
+        call,
+        alreadyAppliedKind: "NotFound",
+      };
     }
     case "DeleteUser":
-      return { doing: `deleting user ${user}`, call: auth.userDelete({ name: user }, OPTIONS), doneBefore: "NotFound" };
+      return {
+        description: `deleting user ${user}`,
+        call: auth.userDelete({ name: user }, OPTIONS),
+        alreadyAppliedKind: "NotFound",
+      };
     case "DeleteRole":
-      return { doing: `deleting role ${role}`, call: auth.roleDelete({ role }, OPTIONS), doneBefore: "NotFound" };
+      return {
+        description: `deleting role ${role}`,
+        call: auth.roleDelete({ role }, OPTIONS),
+        alreadyAppliedKind: "NotFound",
+      };
   }
 }
 
-function wirePermission({ access, key, rangeEnd }: KeyPermission) {
+function toWirePermission({ access, key, rangeEnd }: KeyPermission) {
   return { permType: ACCESS.indexOf(access), key: Buffer.from(key, "hex"), rangeEnd: Buffer.from(rangeEnd, "hex") };
 }

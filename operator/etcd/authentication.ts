@@ -1,6 +1,6 @@
 import type { Client } from "../../server/client/client.ts";
 import { ROOT_USER } from "../types/user-names.ts";
-import { resultOf, succeeded, type EtcdResult } from "./etcd-failure.ts";
+import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 /** All of it goes through the log, also what only asks. */
 export const AUTH_TIMEOUT_MS = 5000;
@@ -11,7 +11,7 @@ const ROOT = ROOT_USER;
 /** Whether authentication is on. */
 export async function isAuthEnabled(client: Client): Promise<EtcdResult<boolean>> {
   const call = client.auth.authStatus({}, { timeoutMs: AUTH_TIMEOUT_MS });
-  const result = await resultOf("reading the authentication status", call);
+  const result = await toEtcdResult("reading the authentication status", call);
   return result.ok ? succeeded(result.value.enabled) : result;
 }
 
@@ -21,22 +21,22 @@ export async function isAuthEnabled(client: Client): Promise<EtcdResult<boolean>
  */
 export async function enableAuth({ auth }: Client): Promise<EtcdResult<void>> {
   const options = { timeoutMs: AUTH_TIMEOUT_MS };
-  const made = await resultOf(
+  const created = await toEtcdResult(
     "creating user root",
     auth.userAdd({ name: ROOT, options: { noPassword: true } }, options),
   );
-  if (!made.ok && made.failure.kind !== "Conflict") return made;
-  const granted = await resultOf(
+  if (!created.ok && created.failure.kind !== "Conflict") return created;
+  const granted = await toEtcdResult(
     "granting user root the role root",
     auth.userGrantRole({ user: ROOT, role: ROOT }, options),
   );
   if (!granted.ok) return granted;
-  const enabled = await resultOf("enabling authentication", auth.authEnable({}, options));
+  const enabled = await toEtcdResult("enabling authentication", auth.authEnable({}, options));
   return enabled.ok ? succeeded(undefined) : enabled;
 }
 
 /** Turns it off; users and roles stay for the next time. */
 export async function disableAuth({ auth }: Client): Promise<EtcdResult<void>> {
-  const result = await resultOf("disabling authentication", auth.authDisable({}, { timeoutMs: AUTH_TIMEOUT_MS }));
+  const result = await toEtcdResult("disabling authentication", auth.authDisable({}, { timeoutMs: AUTH_TIMEOUT_MS }));
   return result.ok ? succeeded(undefined) : result;
 }

@@ -19,7 +19,7 @@ export interface KeyChange {
 
 /** What a watch delivers. A large revision comes in several pieces, and only the last one is whole. */
 export type FeedItem =
-  | { readonly kind: "Changes"; readonly changes: readonly KeyChange[]; readonly isWhole: boolean }
+  | { readonly kind: "Changes"; readonly changes: readonly KeyChange[]; readonly isComplete: boolean }
   | { readonly kind: "Compacted" };
 
 /** What an archiver reads of a cluster. */
@@ -40,17 +40,22 @@ export interface ChangeFeed {
  */
 export function changeFeed(options: ClientOptions, clusterId: string): ChangeFeed {
   const client = new Client(options);
-  const limit = { timeoutMs: CALL_TIMEOUT_MS };
-  const checked = <T extends { readonly header?: { readonly clusterId: bigint } | undefined }>(response: T): T => {
+  const callOptions = { timeoutMs: CALL_TIMEOUT_MS };
+  const checkClusterId = <T extends { readonly header?: { readonly clusterId: bigint } | undefined }>(
+    response: T,
+  ): T => {
     const actual = hexId(response.header?.clusterId ?? 0n);
     if (actual !== clusterId) throw new Error(`the members belong to cluster ${actual}, not to ${clusterId}`);
     return response;
   };
   return {
     revision: async () =>
-      Number(checked(await client.kv.range({ key: ALL_KEYS.key, countOnly: true }, limit)).header?.revision),
-    leaseSeconds: async (ID) => Number(checked(await client.lease.leaseTimeToLive({ ID }, limit)).grantedTTL),
-    authRevision: async () => Number(checked(await client.auth.authStatus({}, limit)).authRevision),
+      Number(
+        checkClusterId(await client.kv.range({ key: ALL_KEYS.key, countOnly: true }, callOptions)).header?.revision,
+      ),
+    leaseSeconds: async (ID) =>
+      Number(checkClusterId(await client.lease.leaseTimeToLive({ ID }, callOptions)).grantedTTL),
+    authRevision: async () => Number(checkClusterId(await client.auth.authStatus({}, callOptions)).authRevision),
     close: () => client.close(),
     async *watch(startRevision, signal) {
       // A member without a leader ends the watch, instead of leaving it silent.
@@ -61,7 +66,7 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
         const value = { ...ALL_KEYS, startRevision: BigInt(startRevision), fragment: true };
         await stream.send({ requestUnion: { case: "createRequest", value } });
         for await (const response of stream) {
-          const { compactRevision, canceled, cancelReason, events, fragment } = checked(response);
+          const { compactRevision, canceled, cancelReason, events, fragment } = checkClusterId(response);
           if (compactRevision !== 0n) return yield { kind: "Compacted" };
           if (canceled) throw new Error(`the member canceled the watch: ${cancelReason}`);
           const changes = events.flatMap(({ type, kv }) => {
@@ -84,7 +89,7 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
               },
             ];
           });
-          yield { kind: "Changes", changes, isWhole: !fragment };
+          yield { kind: "Changes", changes, isComplete: !fragment };
         }
       } finally {
         signal.removeEventListener("abort", cancel);

@@ -3,7 +3,7 @@ import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
 
 /** Connections that are kept for endpoints that are asked again and again: as many as a few hundred members need. */
-const CLIENTS_MAX = 512;
+const MAX_CLIENTS = 512;
 
 /** Clients of one cluster's members. */
 export interface MemberClients {
@@ -26,30 +26,30 @@ export class EndpointClients implements MemberClients {
   readonly #clients = new Map<string, Client>();
 
   of(...endpoints: readonly string[]): Client {
-    return this.#of(endpoints, undefined);
+    return this.#getOrCreate(endpoints, undefined);
   }
 
   /** The same for members that want to see a certificate. */
-  with(tls: MemberTls): MemberClients {
-    return { of: (...endpoints) => this.#of(endpoints, tls) };
+  withTls(tls: MemberTls): MemberClients {
+    return { of: (...endpoints) => this.#getOrCreate(endpoints, tls) };
   }
 
   /** The same for members that want a password. */
-  as(user: UserLogin): MemberClients {
-    return { of: (...endpoints) => this.#of(endpoints, undefined, user) };
+  withLogin(user: UserLogin): MemberClients {
+    return { of: (...endpoints) => this.#getOrCreate(endpoints, undefined, user) };
   }
 
   close(): void {
     for (const key of this.#clients.keys()) this.#close(key);
   }
 
-  #of(endpoints: readonly string[], tls: MemberTls | undefined, user?: UserLogin): Client {
+  #getOrCreate(endpoints: readonly string[], tls: MemberTls | undefined, user?: UserLogin): Client {
     const key = JSON.stringify([tls?.version, user, endpoints]);
     const client = this.#clients.get(key) ?? new Client({ endpoints, ...(tls && { tls }), ...(user && { user }) });
     this.#clients.delete(key);
     this.#clients.set(key, client);
     const [oldest] = this.#clients.keys();
-    if (this.#clients.size > CLIENTS_MAX && oldest !== undefined) this.#close(oldest);
+    if (this.#clients.size > MAX_CLIENTS && oldest !== undefined) this.#close(oldest);
     return client;
   }
 

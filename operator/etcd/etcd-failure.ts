@@ -42,17 +42,17 @@ export function failed(kind: EtcdFailureKind, message: string): { readonly ok: f
 }
 
 /** Makes a result of a call: failures of the wire become values, bugs stay exceptions. `doing` begins the sentence. */
-export async function resultOf<T>(doing: string, call: Promise<T>): Promise<EtcdResult<T>> {
+export async function toEtcdResult<T>(description: string, call: Promise<T>): Promise<EtcdResult<T>> {
   try {
     return succeeded(await call);
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
-    return failed(failureKind(error), `${doing}: ${error.message.replace(/^etcdserver: /, "")}`);
+    return failed(failureKind(error), `${description}: ${error.message.replace(/^etcdserver: /, "")}`);
   }
 }
 
 /** etcd's texts, which its clients compare, so that they do not change (rpctypes of etcd 3.6). */
-const KIND_OF_TEXT: readonly (readonly [text: string, kind: EtcdFailureKind])[] = [
+const KIND_BY_MESSAGE: readonly (readonly [text: string, kind: EtcdFailureKind])[] = [
   ["unhealthy cluster", "Refused"],
   ["not enough started members", "Refused"],
   ["rpc not supported for learner", "Refused"],
@@ -79,7 +79,7 @@ const KIND_OF_TEXT: readonly (readonly [text: string, kind: EtcdFailureKind])[] 
   ["permission denied", "NotPermitted"],
 ];
 
-const KIND_OF_CODE: Readonly<Partial<Record<Code, EtcdFailureKind>>> = {
+const KIND_BY_CODE: Readonly<Partial<Record<Code, EtcdFailureKind>>> = {
   [Code.UNAVAILABLE]: "Unreachable",
   [Code.DEADLINE_EXCEEDED]: "TimedOut",
   [Code.CANCELED]: "TimedOut",
@@ -90,6 +90,6 @@ const KIND_OF_CODE: Readonly<Partial<Record<Code, EtcdFailureKind>>> = {
 };
 
 function failureKind({ code, message }: RpcError): EtcdFailureKind {
-  const byText = KIND_OF_TEXT.find(([text]) => message.includes(text));
-  return byText?.[1] ?? KIND_OF_CODE[code] ?? "Unexpected";
+  const messageMatch = KIND_BY_MESSAGE.find(([text]) => message.includes(text));
+  return messageMatch?.[1] ?? KIND_BY_CODE[code] ?? "Unexpected";
 }

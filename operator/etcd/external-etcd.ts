@@ -1,6 +1,6 @@
 import { Client, RpcError, type ClientOptions } from "../../server/client/client.ts";
 
-const LIMIT_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 const ANY_KEY = Uint8Array.of(0);
 /** What etcd answers to a wrong password, to a missing login, and to a user without the role root. */
 const LOGIN_REFUSAL = /authentication failed|requires a login|user name is empty|permission denied|invalid auth token/;
@@ -29,7 +29,7 @@ export async function currentRevision(
 ): Promise<number | undefined> {
   const client = new Client({ endpoints, ...credentials });
   try {
-    const { header } = await client.kv.range({ key: ANY_KEY, countOnly: true }, { timeoutMs: LIMIT_MS });
+    const { header } = await client.kv.range({ key: ANY_KEY, countOnly: true }, { timeoutMs: TIMEOUT_MS });
     return header && Number(header.revision);
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;

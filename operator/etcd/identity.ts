@@ -1,6 +1,6 @@
 import type { HexId } from "../types/hex-id.ts";
 import type { MemberSpace } from "../types/running-member.ts";
-import { whyNoAnswer } from "./no-answer.ts";
+import { connectionErrorMessage } from "./no-answer.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
 
@@ -8,7 +8,7 @@ import type { SignedPermit } from "./permit.ts";
 const TIMEOUT_MS = 4000;
 
 const PHASES = ["Waiting", "Starting", "Running"] as const;
-const VOLUMES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
+const VOLUME_STATES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
 
 /** What a pod's process says of itself and of its volume, also while it waits for leave to start. */
 export interface Identity {
@@ -16,7 +16,7 @@ export interface Identity {
   readonly podUid: string;
   readonly clusterUid: string;
   readonly phase: (typeof PHASES)[number];
-  readonly volume: (typeof VOLUMES)[number];
+  readonly volume: (typeof VOLUME_STATES)[number];
   readonly memberId?: HexId;
   readonly etcdClusterId?: HexId;
   /** With a Foreign volume whose member could go on: what it belongs to. */
@@ -28,26 +28,26 @@ export interface Identity {
 }
 
 /** What asking a pod gave. `Unreachable` also stands for an answer that no member of Kvorum gives. */
-export type IdentityAnswer =
+export type IdentityResult =
   | { readonly kind: "Identity"; readonly identity: Identity }
   | { readonly kind: "Unreachable"; readonly message: string };
 
 /** Asks a pod who it is; `peerUrl` is its peer port by address, such as `http://10.0.0.7:2380`. */
-export async function askIdentity(peerUrl: string, ask: PeerRequest = peerRequest): Promise<IdentityAnswer> {
+export async function fetchIdentity(peerUrl: string, sendRequest: PeerRequest = peerRequest): Promise<IdentityResult> {
   const url = `${peerUrl}/kvorum/v1/identity`;
   try {
-    const { status, text } = await ask(url, { timeoutMs: TIMEOUT_MS });
+    const { status, text } = await sendRequest(url, { timeoutMs: TIMEOUT_MS });
     if (!isSuccess(status)) return unreachable(url, statusText(status));
     const identity = parseIdentity(text);
     return identity ? { kind: "Identity", identity } : unreachable(url, "the response is not a member identity");
   } catch (error) {
-    return { kind: "Unreachable", message: whyNoAnswer(url, error) };
+    return { kind: "Unreachable", message: connectionErrorMessage(url, error) };
   }
 }
 
 /** What became of a permit. After `Unreachable` it may have arrived all the same: ask for the identity. */
-export type PermitAnswer =
-  | { readonly kind: "Taken" }
+export type PermitResult =
+  | { readonly kind: "Accepted" }
   | { readonly kind: "Refused"; readonly message: string }
   | { readonly kind: "Unreachable"; readonly message: string };
 
@@ -55,16 +55,16 @@ export type PermitAnswer =
 export async function sendPermit(
   peerUrl: string,
   permit: SignedPermit,
-  ask: PeerRequest = peerRequest,
-): Promise<PermitAnswer> {
+  sendRequest: PeerRequest = peerRequest,
+): Promise<PermitResult> {
   const url = `${peerUrl}/kvorum/v1/permit`;
   try {
-    const { status, text } = await ask(url, { body: JSON.stringify(permit), timeoutMs: TIMEOUT_MS });
-    if (isSuccess(status)) return { kind: "Taken" };
+    const { status, text } = await sendRequest(url, { body: JSON.stringify(permit), timeoutMs: TIMEOUT_MS });
+    if (isSuccess(status)) return { kind: "Accepted" };
     if (status >= 500) return unreachable(url, statusText(status));
-    return { kind: "Refused", message: refusalOf(text) ?? statusText(status) };
+    return { kind: "Refused", message: parseErrorMessage(text) ?? statusText(status) };
   } catch (error) {
-    return { kind: "Unreachable", message: whyNoAnswer(url, error) };
+    return { kind: "Unreachable", message: connectionErrorMessage(url, error) };
   }
 }
 
@@ -94,9 +94,9 @@ function parseIdentity(text: string): Identity | undefined {
     plainConnections,
     progress,
     space,
-  } = record(text);
-  const isWhole = [podName, podUid, clusterUid].every((field) => typeof field === "string");
-  if (!isWhole || !isOneOf(PHASES, phase) || !isOneOf(VOLUMES, volume)) return undefined;
+  } = parseJsonObject(text);
+  const hasRequiredFields = [podName, podUid, clusterUid].every((field) => typeof field === "string");
+  if (!hasRequiredFields || !isOneOf(PHASES, phase) || !isOneOf(VOLUME_STATES, volume)) return undefined;
   return {
     podName: String(podName),
     podUid: String(podUid),
@@ -109,23 +109,23 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof message === "string" && { message }),
     ...(Number.isSafeInteger(plainConnections) && { plainConnections: Number(plainConnections) }),
     ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
-    ...(isSpace(space) && { space }),
+    ...(isMemberSpace(space) && { space }),
   };
 }
 
-function isSpace(value: unknown): value is MemberSpace {
+function isMemberSpace(value: unknown): value is MemberSpace {
   const space = (value ?? {}) as Partial<MemberSpace>;
   const flags = [space.isMemoryFull, space.isDefragmenting, space.hasDefragmentationFailed];
   const counts = [space.keys, space.oldRevisions, space.indexBytes, space.indexLimitBytes];
   return counts.every(Number.isFinite) && flags.every((flag) => typeof flag === "boolean");
 }
 
-function refusalOf(text: string): string | undefined {
-  const { error } = record(text);
+function parseErrorMessage(text: string): string | undefined {
+  const { error } = parseJsonObject(text);
   return typeof error === "string" ? error : undefined;
 }
 
-function record(text: string): Readonly<Partial<Record<keyof Identity | "error", unknown>>> {
+function parseJsonObject(text: string): Readonly<Partial<Record<keyof Identity | "error", unknown>>> {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" && value !== null ? value : {};

@@ -9,15 +9,15 @@ const NUL = "00";
 export function keyPermissions(permissions: readonly UserPermission[] = []): readonly KeyPermission[] {
   const byKeys = new Map<string, KeyPermission>();
   for (const permission of permissions) {
-    const keys = keysOf(permission);
+    const keys = keyRange(permission);
     const id = `${keys.key}-${keys.rangeEnd}`;
-    const before = byKeys.get(id)?.access ?? permission.access;
-    byKeys.set(id, { ...keys, access: before === permission.access ? before : "ReadWrite" });
+    const previousAccess = byKeys.get(id)?.access ?? permission.access;
+    byKeys.set(id, { ...keys, access: previousAccess === permission.access ? previousAccess : "ReadWrite" });
   }
   return [...byKeys.values()];
 }
 
-function keysOf({ key, prefix, range }: UserPermission): Pick<KeyPermission, "key" | "rangeEnd"> {
+function keyRange({ key, prefix, range }: UserPermission): Pick<KeyPermission, "key" | "rangeEnd"> {
   if (key !== undefined) return { key: hex(key), rangeEnd: "" };
   if (prefix !== undefined)
     return { key: hex(prefix), rangeEnd: Buffer.from(prefixEnd(Buffer.from(prefix))).toString("hex") };

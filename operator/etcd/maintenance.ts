@@ -1,5 +1,5 @@
 import type { Client } from "../../server/client/client.ts";
-import { resultOf, succeeded, type EtcdResult } from "./etcd-failure.ts";
+import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 /** A defragmentation can take minutes, and continues after its caller has gone. */
 const DEFRAGMENT_WAIT_MS = 2000;
@@ -9,18 +9,21 @@ const [GET, DEACTIVATE, NOSPACE] = [0, 2, 1];
 
 /** Starts a defragmentation of the client's one member, and waits only briefly for its end. */
 export async function startDefragmentation(member: Client): Promise<EtcdResult<void>> {
-  const result = await resultOf("defragmenting", member.maintenance.defragment({}, { timeoutMs: DEFRAGMENT_WAIT_MS }));
+  const result = await toEtcdResult(
+    "defragmenting",
+    member.maintenance.defragment({}, { timeoutMs: DEFRAGMENT_WAIT_MS }),
+  );
   return result.ok || result.failure.kind === "TimedOut" ? succeeded(undefined) : result;
 }
 
 /** Disarms every listed NOSPACE alarm. After a restore, the alarms have the IDs of former members. */
 export async function disarmNoSpace({ maintenance }: Client): Promise<EtcdResult<void>> {
   const options = { timeoutMs: ALARM_TIMEOUT_MS };
-  const listed = await resultOf("listing the alarms", maintenance.alarm({ action: GET }, options));
+  const listed = await toEtcdResult("listing the alarms", maintenance.alarm({ action: GET }, options));
   if (!listed.ok) return listed;
   for (const { memberID, alarm } of listed.value.alarms) {
     if (alarm.valueOf() !== NOSPACE) continue;
-    const result = await resultOf(
+    const result = await toEtcdResult(
       "disarming NOSPACE",
       maintenance.alarm({ action: DEACTIVATE, memberID, alarm }, options),
     );

@@ -1,7 +1,7 @@
 import type { Client } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/running-member.ts";
-import { resultOf } from "./etcd-failure.ts";
+import { toEtcdResult } from "./etcd-failure.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 
 /** Status comes from memory: who does not answer soon is in trouble. */
@@ -29,31 +29,31 @@ export interface MemberAddress {
   readonly peerUrl: string;
   /** Its release, if it is known already. */
   readonly version?: string | undefined;
-  readonly ask?: PeerRequest;
+  readonly sendRequest?: PeerRequest;
 }
 
 /** Looks at one member: what it says of itself, and whether it serves. */
 export async function memberHealth(address: MemberAddress): Promise<MemberHealth> {
-  const { client, peerUrl, ask = peerRequest } = address;
+  const { client, peerUrl, sendRequest = peerRequest } = address;
   const [status, version] = await Promise.all([
-    resultOf("requesting its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS })),
-    address.version ?? kvorumVersion(peerUrl, ask),
+    toEtcdResult("requesting its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS })),
+    address.version ?? fetchKvorumVersion(peerUrl, sendRequest),
   ]);
   if (!status.ok) {
     const { kind, message } = status.failure;
     if (kind !== "NotPermitted") return { kind: "Unreachable", message };
-    return { kind: "LoginRequired", healthy: (await linearizableRead(client)) === undefined };
+    return { kind: "LoginRequired", healthy: (await checkLinearizableRead(client)) === undefined };
   }
   const { header, leader, isLearner, errors, ...rest } = status.value;
   const memberId = header?.memberId ?? 0n;
-  const refusal = isLearner ? undefined : await linearizableRead(client);
+  const readError = isLearner ? undefined : await checkLinearizableRead(client);
   return {
     kind: "Running",
     memberId: hexId(memberId),
     clusterId: hexId(header?.clusterId ?? 0n),
     isLearner,
     isLeader: leader !== 0n && leader === memberId,
-    healthy: refusal === undefined && leader !== 0n,
+    healthy: readError === undefined && leader !== 0n,
     version,
     etcdVersion: rest.version,
     ...(rest.storageVersion && { storageVersion: rest.storageVersion }),
@@ -63,20 +63,20 @@ export async function memberHealth(address: MemberAddress): Promise<MemberHealth
     revision: Number(header?.revision ?? 0n),
     raftTerm: Number(rest.raftTerm),
     raftIndex: Number(rest.raftIndex),
-    errors: refusal === undefined ? errors : [...errors, refusal],
+    errors: readError === undefined ? errors : [...errors, readError],
   };
 }
 
 /** Why a read through the leader fails; undefined if it does not. One that is not permitted was agreed on, too. */
-async function linearizableRead(client: Client): Promise<string | undefined> {
+async function checkLinearizableRead(client: Client): Promise<string | undefined> {
   const call = client.kv.range({ key: HEALTH_KEY, keysOnly: true }, { timeoutMs: READ_TIMEOUT_MS });
-  const result = await resultOf("a linearizable read", call);
+  const result = await toEtcdResult("a linearizable read", call);
   return result.ok || result.failure.kind === "NotPermitted" ? undefined : result.failure.message;
 }
 
-async function kvorumVersion(peerUrl: string, ask: PeerRequest): Promise<string> {
+async function fetchKvorumVersion(peerUrl: string, sendRequest: PeerRequest): Promise<string> {
   try {
-    const { text } = await ask(`${peerUrl}/version`, { timeoutMs: VERSION_TIMEOUT_MS });
+    const { text } = await sendRequest(`${peerUrl}/version`, { timeoutMs: VERSION_TIMEOUT_MS });
     const { kvorum } = JSON.parse(text) as { readonly kvorum?: unknown };
     return typeof kvorum === "string" ? kvorum : "";
   } catch {

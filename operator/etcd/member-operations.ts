@@ -1,6 +1,6 @@
 import type { Client } from "../../server/client/client.ts";
-import { hexId, idOfHex, type HexId } from "../types/hex-id.ts";
-import { failed, resultOf, succeeded, type EtcdResult } from "./etcd-failure.ts";
+import { hexId, parseHexId, type HexId } from "../types/hex-id.ts";
+import { failed, toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 /** Reading who is in needs a quorum, which answers at once or not soon. */
 const LIST_TIMEOUT_MS = 3000;
@@ -28,8 +28,8 @@ interface MemberMessage {
 /** Who is in, as a quorum says; a member alone would say what it last heard. */
 export async function listMembers(client: Client): Promise<EtcdResult<readonly EtcdMember[]>> {
   const call = client.cluster.memberList({ linearizable: true }, { timeoutMs: LIST_TIMEOUT_MS });
-  const result = await resultOf("listing the members", call);
-  return result.ok ? succeeded(result.value.members.map(memberOf)) : result;
+  const result = await toEtcdResult("listing the members", call);
+  return result.ok ? succeeded(result.value.members.map(toEtcdMember)) : result;
 }
 
 /**
@@ -37,29 +37,29 @@ export async function listMembers(client: Client): Promise<EtcdResult<readonly E
  * voter at that URL is a Conflict: its successor comes by `replaceMember`.
  */
 export async function addLearner(client: Client, peerUrl: string): Promise<EtcdResult<EtcdMember>> {
-  const found = await learnerAt(client, peerUrl);
+  const found = await findLearner(client, peerUrl);
   if (!found.ok || found.value) return found as EtcdResult<EtcdMember>;
   const call = client.cluster.memberAdd({ peerURLs: [peerUrl], isLearner: true }, { timeoutMs: CHANGE_TIMEOUT_MS });
-  const added = await resultOf(`adding a learner at ${peerUrl}`, call);
+  const added = await toEtcdResult(`adding a learner at ${peerUrl}`, call);
   if (added.ok) {
     const { member } = added.value;
     return member
-      ? succeeded(memberOf(member))
+      ? succeeded(toEtcdMember(member))
       : failed("Unexpected", `adding a learner at ${peerUrl}: the response contains no member`);
   }
   if (added.failure.kind !== "Conflict") return added;
   // Somebody was quicker: an operator before us, whose call took effect after our look.
-  const meanwhile = await learnerAt(client, peerUrl);
-  return meanwhile.ok && meanwhile.value ? succeeded(meanwhile.value) : added;
+  const recheck = await findLearner(client, peerUrl);
+  return recheck.ok && recheck.value ? succeeded(recheck.value) : added;
 }
 
 /** Undefined if nobody is at that URL. */
-async function learnerAt(client: Client, peerUrl: string): Promise<EtcdResult<EtcdMember | undefined>> {
+async function findLearner(client: Client, peerUrl: string): Promise<EtcdResult<EtcdMember | undefined>> {
   const listed = await listMembers(client);
   if (!listed.ok) return listed;
-  const there = listed.value.filter(({ peerUrls }) => peerUrls.includes(peerUrl));
-  const learner = there.find(({ isLearner }) => isLearner);
-  const [voter] = there;
+  const matches = listed.value.filter(({ peerUrls }) => peerUrls.includes(peerUrl));
+  const learner = matches.find(({ isLearner }) => isLearner);
+  const [voter] = matches;
   if (learner || !voter) return succeeded(learner);
   return failed("Conflict", `adding a learner at ${peerUrl}: voter ${voter.id} already has this URL`);
 }
@@ -69,11 +69,11 @@ export type Promotion = "Promoted" | "NotInSync";
 
 /** Gives a learner its vote if the leader finds that it has caught up; one that votes already counts as promoted. */
 export async function promoteLearner(client: Client, memberId: HexId): Promise<EtcdResult<Promotion>> {
-  const doing = `promoting member ${memberId}`;
-  const ID = idOfHex(memberId);
-  if (ID === undefined) return badId(doing);
+  const description = `promoting member ${memberId}`;
+  const ID = parseHexId(memberId);
+  if (ID === undefined) return invalidIdFailure(description);
   const call = client.cluster.memberPromote({ ID }, { timeoutMs: CHANGE_TIMEOUT_MS });
-  const result = await resultOf(doing, call);
+  const result = await toEtcdResult(description, call);
   if (result.ok) return succeeded("Promoted");
   const { message } = result.failure;
   // The text of the second begins with that of the first.
@@ -84,19 +84,22 @@ export async function promoteLearner(client: Client, memberId: HexId): Promise<E
 
 /** Takes a member out. One that is gone already is what was wanted. */
 export async function removeMember(client: Client, memberId: HexId): Promise<EtcdResult<void>> {
-  const doing = `removing member ${memberId}`;
-  const ID = idOfHex(memberId);
-  if (ID === undefined) return badId(doing);
-  const result = await resultOf(doing, client.cluster.memberRemove({ ID }, { timeoutMs: CHANGE_TIMEOUT_MS }));
+  const description = `removing member ${memberId}`;
+  const ID = parseHexId(memberId);
+  if (ID === undefined) return invalidIdFailure(description);
+  const result = await toEtcdResult(description, client.cluster.memberRemove({ ID }, { timeoutMs: CHANGE_TIMEOUT_MS }));
   return result.ok || result.failure.kind === "NotFound" ? succeeded(undefined) : result;
 }
 
 /** Moves leadership to a voter. `leader` must ask the member that leads, and that one alone: nobody else can do it. */
-export async function moveLeader(leader: Client, to: HexId): Promise<EtcdResult<void>> {
-  const doing = `transferring leadership to member ${to}`;
-  const targetID = idOfHex(to);
-  if (targetID === undefined) return badId(doing);
-  const result = await resultOf(doing, leader.maintenance.moveLeader({ targetID }, { timeoutMs: CHANGE_TIMEOUT_MS }));
+export async function moveLeader(leader: Client, targetMemberId: HexId): Promise<EtcdResult<void>> {
+  const description = `transferring leadership to member ${targetMemberId}`;
+  const targetID = parseHexId(targetMemberId);
+  if (targetID === undefined) return invalidIdFailure(description);
+  const result = await toEtcdResult(
+    description,
+    leader.maintenance.moveLeader({ targetID }, { timeoutMs: CHANGE_TIMEOUT_MS }),
+  );
   return result.ok ? succeeded(undefined) : result;
 }
 
@@ -110,15 +113,19 @@ export interface Replacement {
  * Puts a new member in the place of a voter, at its URL: the first call adds the learner, one after it has caught up swaps
  * the two in one joint change. Call again until it is Replaced. `leader` must ask the member that leads.
  */
-export async function replaceMember(leader: Client, old: HexId, peerUrl: string): Promise<EtcdResult<Replacement>> {
-  const doing = `replacing member ${old}`;
-  const memberId = idOfHex(old);
-  if (memberId === undefined) return badId(doing);
+export async function replaceMember(
+  leader: Client,
+  oldMemberId: HexId,
+  peerUrl: string,
+): Promise<EtcdResult<Replacement>> {
+  const description = `replacing member ${oldMemberId}`;
+  const memberId = parseHexId(oldMemberId);
+  if (memberId === undefined) return invalidIdFailure(description);
   const call = leader.membership.replace({ memberId, peerUrls: [peerUrl] }, { timeoutMs: CHANGE_TIMEOUT_MS });
-  const result = await resultOf(doing, call);
+  const result = await toEtcdResult(description, call);
   if (result.ok) {
     const { successor } = result.value;
-    if (!successor) return failed("Unexpected", `${doing}: the response contains no replacement member`);
+    if (!successor) return failed("Unexpected", `${description}: the response contains no replacement member`);
     return succeeded({ phase: successor.isLearner ? "Learner" : "Replaced", successor: hexId(successor.ID) });
   }
   if (result.failure.kind !== "NotFound") return result;
@@ -127,13 +134,13 @@ export async function replaceMember(leader: Client, old: HexId, peerUrl: string)
   const voter = listed.ok
     ? listed.value.find(({ peerUrls, isLearner }) => !isLearner && peerUrls.includes(peerUrl))
     : undefined;
-  return voter && voter.id !== old ? succeeded({ phase: "Replaced", successor: voter.id }) : result;
+  return voter && voter.id !== oldMemberId ? succeeded({ phase: "Replaced", successor: voter.id }) : result;
 }
 
-function badId(doing: string): EtcdResult<never> {
-  return failed("Unexpected", `${doing}: not a hexadecimal member ID`);
+function invalidIdFailure(description: string): EtcdResult<never> {
+  return failed("Unexpected", `${description}: not a hexadecimal member ID`);
 }
 
-function memberOf({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage): EtcdMember {
+function toEtcdMember({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage): EtcdMember {
   return { id: hexId(ID), name, peerUrls: peerURLs, clientUrls: clientURLs, isLearner };
 }

@@ -9,7 +9,7 @@ const TLS_CODES: ReadonlySet<string> = new Set([
 ]);
 
 /** Why no answer came from a URL, for a condition: the same words for as long as the reason is the same. */
-export function whyNoAnswer(url: string, error: unknown): string {
+export function connectionErrorMessage(url: string, error: unknown): string {
   const { host } = new URL(url);
   const { code = "", message }: NodeJS.ErrnoException = error instanceof Error ? error : new Error(String(error));
   if (TLS_CODES.has(code) || /^(ERR_(TLS|SSL)|CERT)_/.test(code)) return `TLS connection to ${host} failed: ${message}`;

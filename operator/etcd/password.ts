@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Client } from "../../server/client/client.ts";
 import { AUTH_TIMEOUT_MS } from "./authentication.ts";
-import { resultOf, succeeded, type EtcdResult } from "./etcd-failure.ts";
+import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
@@ -15,9 +15,12 @@ export function newPassword(): string {
  * way to ask, and there are no tokens.
  */
 export async function ensurePassword({ auth }: Client, name: string, password: string): Promise<EtcdResult<void>> {
-  const tried = await resultOf(`logging in as ${name}`, auth.authenticate({ name, password }, OPTIONS));
-  if (tried.ok) return succeeded(undefined);
-  if (!/invalid user ID or password|authentication is not enabled/.test(tried.failure.message)) return tried;
-  const set = await resultOf(`setting the password of ${name}`, auth.userChangePassword({ name, password }, OPTIONS));
-  return set.ok ? succeeded(undefined) : set;
+  const login = await toEtcdResult(`logging in as ${name}`, auth.authenticate({ name, password }, OPTIONS));
+  if (login.ok) return succeeded(undefined);
+  if (!/invalid user ID or password|authentication is not enabled/.test(login.failure.message)) return login;
+  const changed = await toEtcdResult(
+    `setting the password of ${name}`,
+    auth.userChangePassword({ name, password }, OPTIONS),
+  );
+  return changed.ok ? succeeded(undefined) : changed;
 }

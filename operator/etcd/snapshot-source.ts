@@ -5,7 +5,7 @@ import type { UserLogin } from "../../server/client/login.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/running-member.ts";
 import { memberHealth } from "./member-health.ts";
-import { askingWith, peerRequest } from "./peer-request.ts";
+import { withPeerTls, peerRequest } from "./peer-request.ts";
 
 export type { ClientTls, UserLogin };
 
@@ -14,8 +14,8 @@ const TRAILER_BYTES = 32;
 /** Databases are whole pages, and no page is smaller. */
 const PAGE_UNIT_BYTES = 512;
 /** The member writes its database into a file first, which takes minutes for many gigabytes. */
-const FIRST_PIECE_TIMEOUT_MS = 600_000;
-const NEXT_PIECE_TIMEOUT_MS = 60_000;
+const FIRST_CHUNK_TIMEOUT_MS = 600_000;
+const NEXT_CHUNK_TIMEOUT_MS = 60_000;
 
 /**
  * Which member a snapshot is taken from if there is a choice: a follower has less to do than the leader. Alone: it has no
@@ -57,14 +57,14 @@ export async function findSnapshotSources(
   tls?: ClientTls,
   user?: UserLogin,
 ): Promise<readonly SnapshotSource[]> {
-  const looks = await Promise.all(endpoints.map((endpoint) => look(endpoint, tls, user)));
-  const healthy = looks.flatMap(({ endpoint, health }) =>
+  const results = await Promise.all(endpoints.map((endpoint) => checkEndpoint(endpoint, tls, user)));
+  const healthy = results.flatMap(({ endpoint, health }) =>
     health.kind === "Running" && (preference === "Alone" || (health.healthy && !health.isLearner))
       ? [{ endpoint, member: health }]
       : [],
   );
   if (healthy.length === 0) {
-    const reasons = looks.map(({ endpoint, health }) => `${endpoint} ${reasonOf(health)}`);
+    const reasons = results.map(({ endpoint, health }) => `${endpoint} ${describeUnusableMember(health)}`);
     throw new SnapshotSourceError(`no healthy member to take a snapshot from: ${reasons.join("; ")}`);
   }
   const clusters = new Set(healthy.map(({ member }) => member.clusterId));
@@ -74,27 +74,34 @@ export async function findSnapshotSources(
   const rank = ({ isLeader }: RunningMember): number => (isLeader === (preference === "Leader") ? 0 : 1);
   return healthy
     .toSorted((a, b) => rank(a.member) - rank(b.member) || b.member.raftIndex - a.member.raftIndex)
-    .map(({ endpoint, member }) => sourceOf(endpoint, member));
+    .map(({ endpoint, member }) => toSnapshotSource(endpoint, member));
 }
 
-async function look({ endpoint, peerUrl }: SourceEndpoint, tls: ClientTls | undefined, user: UserLogin | undefined) {
+async function checkEndpoint(
+  { endpoint, peerUrl }: SourceEndpoint,
+  tls: ClientTls | undefined,
+  user: UserLogin | undefined,
+) {
   const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
-  const release = peerUrl === undefined ? { peerUrl: "", version: "" } : { peerUrl };
+  const versionOptions = peerUrl === undefined ? { peerUrl: "", version: "" } : { peerUrl };
   try {
-    return { endpoint, health: await memberHealth({ client, ...release, ask: askingWith(peerRequest, tls) }) };
+    return {
+      endpoint,
+      health: await memberHealth({ client, ...versionOptions, sendRequest: withPeerTls(peerRequest, tls) }),
+    };
   } finally {
     client.close();
   }
 }
 
-function reasonOf(health: Awaited<ReturnType<typeof memberHealth>>): string {
+function describeUnusableMember(health: Awaited<ReturnType<typeof memberHealth>>): string {
   if (health.kind === "Unreachable") return `does not respond (${health.message})`;
   if (health.kind === "LoginRequired") return "requires a login, because authentication is enabled";
   if (health.isLearner) return "is a learner";
   return `is not healthy (${health.errors.join(", ") || "no leader"})`;
 }
 
-function sourceOf(endpoint: string, member: RunningMember): SnapshotSource {
+function toSnapshotSource(endpoint: string, member: RunningMember): SnapshotSource {
   const { memberId, clusterId, isLeader, version, etcdVersion, dbSize } = member;
   return { endpoint, memberId, clusterId, isLeader, serverVersion: version, etcdVersion, dbSize };
 }
@@ -107,53 +114,53 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: Us
   const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   let stream: ReturnType<typeof client.maintenance.snapshot> | undefined;
   const check = new TrailerCheck();
-  const patience = new Patience(() => stream?.cancel());
+  const idleTimer = new IdleTimer(() => stream?.cancel());
   try {
     if (user) await client.connect();
     stream = client.maintenance.snapshot({});
-    patience.wait(FIRST_PIECE_TIMEOUT_MS);
+    idleTimer.start(FIRST_CHUNK_TIMEOUT_MS);
     for await (const { blob } of stream) {
       // Only the member's time counts, not that of whoever takes the pieces.
-      patience.rest();
+      idleTimer.stop();
       check.update(blob);
       yield blob;
-      patience.wait(NEXT_PIECE_TIMEOUT_MS);
+      idleTimer.start(NEXT_CHUNK_TIMEOUT_MS);
     }
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
-    const why = patience.exhausted ?? error.message;
+    const reason = idleTimer.timeoutMessage ?? error.message;
     throw new SnapshotSourceError(
-      `the snapshot of ${endpoint} was interrupted after ${String(check.bytes)} bytes: ${why}; take the backup again`,
+      `the snapshot of ${endpoint} was interrupted after ${String(check.bytes)} bytes: ${reason}; take the backup again`,
       { cause: error },
     );
   } finally {
-    patience.rest();
+    idleTimer.stop();
     client.close();
   }
-  const flaw = check.flaw();
-  if (flaw === undefined) return;
-  throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived corrupt: ${flaw}; take the backup again`);
+  const problem = check.validate();
+  if (problem === undefined) return;
+  throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived corrupt: ${problem}; take the backup again`);
 }
 
 /** How long a member may keep us waiting. */
-class Patience {
+class IdleTimer {
   /** What was waited for in vain. */
-  exhausted: string | undefined;
-  readonly #onExhausted: () => void;
+  timeoutMessage: string | undefined;
+  readonly #onTimeout: () => void;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(onExhausted: () => void) {
-    this.#onExhausted = onExhausted;
+  constructor(onTimeout: () => void) {
+    this.#onTimeout = onTimeout;
   }
 
-  wait(timeoutMs: number): void {
+  start(timeoutMs: number): void {
     this.#timer = setTimeout(() => {
-      this.exhausted = `no data received for ${String(timeoutMs / 1000)} s`;
-      this.#onExhausted();
+      this.timeoutMessage = `no data received for ${String(timeoutMs / 1000)} s`;
+      this.#onTimeout();
     }, timeoutMs);
   }
 
-  rest(): void {
+  stop(): void {
     clearTimeout(this.#timer);
   }
 }
@@ -163,24 +170,24 @@ class TrailerCheck {
   bytes = 0;
   readonly #hash = createHash("sha256");
   /** At most the length of a trailer: it may be one. */
-  #held: Uint8Array = new Uint8Array();
+  #tail: Uint8Array = new Uint8Array();
 
-  update(piece: Uint8Array): void {
-    this.bytes += piece.length;
-    const keep = Math.min(TRAILER_BYTES, this.#held.length + piece.length);
-    const fromHeld = Math.max(0, keep - piece.length);
-    this.#hash.update(this.#held.subarray(0, this.#held.length - fromHeld));
-    this.#hash.update(piece.subarray(0, piece.length - (keep - fromHeld)));
-    const held = new Uint8Array(keep);
-    held.set(this.#held.subarray(this.#held.length - fromHeld));
-    held.set(piece.subarray(piece.length - (keep - fromHeld)), fromHeld);
-    this.#held = held;
+  update(chunk: Uint8Array): void {
+    this.bytes += chunk.length;
+    const tailBytes = Math.min(TRAILER_BYTES, this.#tail.length + chunk.length);
+    const bytesFromTail = Math.max(0, tailBytes - chunk.length);
+    this.#hash.update(this.#tail.subarray(0, this.#tail.length - bytesFromTail));
+    this.#hash.update(chunk.subarray(0, chunk.length - (tailBytes - bytesFromTail)));
+    const tail = new Uint8Array(tailBytes);
+    tail.set(this.#tail.subarray(this.#tail.length - bytesFromTail));
+    tail.set(chunk.subarray(chunk.length - (tailBytes - bytesFromTail)), bytesFromTail);
+    this.#tail = tail;
   }
 
   /** What is wrong; undefined if nothing is. */
-  flaw(): string | undefined {
+  validate(): string | undefined {
     if (this.bytes === 0) return "it is empty";
     if (this.bytes % PAGE_UNIT_BYTES !== TRAILER_BYTES) return `it is truncated at ${String(this.bytes)} bytes`;
-    return this.#hash.digest().equals(this.#held) ? undefined : "its hash does not match its content";
+    return this.#hash.digest().equals(this.#tail) ? undefined : "its hash does not match its content";
   }
 }

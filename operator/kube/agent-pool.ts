@@ -8,9 +8,9 @@ const CALL_CONNECTIONS_MAX = 32;
 const KEEP_ALIVE_MS = 30_000;
 
 /** What a connection is for. */
-export type Purpose = "call" | "watch";
+export type ConnectionPurpose = "call" | "watch";
 
-type Agents = Readonly<Record<Purpose, HttpAgent>>;
+type Agents = Readonly<Record<ConnectionPurpose, HttpAgent>>;
 
 /** Connections that are kept for the next call, made anew when the certificates change. */
 export class AgentPool {
@@ -23,13 +23,16 @@ export class AgentPool {
   }
 
   /** The agent to use with these credentials. */
-  agentFor(credentials: Credentials, purpose: Purpose): HttpAgent {
+  agentFor(credentials: Credentials, purpose: ConnectionPurpose): HttpAgent {
     if (credentials.agent) return credentials.agent;
-    const fingerprint = fingerprintOf(credentials.tls);
+    const fingerprint = tlsFingerprint(credentials.tls);
     if (!this.#agents || fingerprint !== this.#fingerprint) {
-      this.#dropIdle();
+      this.#closeIdleSockets();
       this.#fingerprint = fingerprint;
-      this.#agents = { call: this.#agent(credentials.tls, CALL_CONNECTIONS_MAX), watch: this.#agent(credentials.tls) };
+      this.#agents = {
+        call: this.#createAgent(credentials.tls, CALL_CONNECTIONS_MAX),
+        watch: this.#createAgent(credentials.tls),
+      };
     }
     return this.#agents[purpose];
   }
@@ -40,20 +43,20 @@ export class AgentPool {
     this.#agents = undefined;
   }
 
-  #agent(tls: TlsMaterial, maxSockets = Infinity): HttpAgent {
+  #createAgent(tls: TlsMaterial, maxSockets = Infinity): HttpAgent {
     const options: AgentOptions = { ...tls, keepAlive: true, keepAliveMsecs: KEEP_ALIVE_MS, maxSockets };
     return this.#isTls ? new HttpsAgent(options) : new HttpAgent(options);
   }
 
   /** Connections in use end by themselves; what they were made with is not used for new ones. */
-  #dropIdle(): void {
+  #closeIdleSockets(): void {
     for (const agent of Object.values(this.#agents ?? {})) {
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
     }
   }
 }
 
-function fingerprintOf({ ca, cert, key, servername, rejectUnauthorized }: TlsMaterial): string {
-  const texts = [ca, cert, key].map((material) => material?.toString("base64") ?? "");
-  return [...texts, servername, rejectUnauthorized].join("|");
+function tlsFingerprint({ ca, cert, key, servername, rejectUnauthorized }: TlsMaterial): string {
+  const encoded = [ca, cert, key].map((material) => material?.toString("base64") ?? "");
+  return [...encoded, servername, rejectUnauthorized].join("|");
 }

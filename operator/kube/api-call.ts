@@ -1,4 +1,4 @@
-import type { ResourceKind, ResourcePlace } from "./resource-kind.ts";
+import type { ResourceKind, ResourceTarget } from "./resource-kind.ts";
 
 /** What is done to objects, in the words of RBAC rules; `apply` is a patch on the wire. */
 export type Verb = "get" | "list" | "watch" | "create" | "update" | "patch" | "apply" | "delete";
@@ -7,7 +7,7 @@ export type Verb = "get" | "list" | "watch" | "create" | "update" | "patch" | "a
 export interface ApiCall {
   readonly verb: Verb;
   readonly kind: ResourceKind;
-  readonly place: ResourcePlace;
+  readonly target: ResourceTarget;
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
   readonly body?: unknown;
   /** How long one attempt may take. */
@@ -24,7 +24,7 @@ export type CallLimits = Pick<ApiCall, "timeoutMs" | "attemptsMax" | "signal">;
  * For a write that its caller tries again later: it does not wait long for an admission webhook that hangs, while everything
  * else about the cluster waits for it.
  */
-export const BRIEFLY: CallLimits = { timeoutMs: 12_000, attemptsMax: 2 };
+export const SHORT_CALL_LIMITS: CallLimits = { timeoutMs: 12_000, attemptsMax: 2 };
 
 /** A call that is over, for metrics. */
 export interface FinishedCall {
@@ -36,7 +36,7 @@ export interface FinishedCall {
   readonly durationMs: number;
 }
 
-interface WireForm {
+interface VerbEncoding {
   readonly method: string;
   readonly contentType?: string;
   readonly isWrite: boolean;
@@ -45,7 +45,7 @@ interface WireForm {
 }
 
 /** How each verb travels. */
-export const WIRE_FORMS = {
+export const VERB_ENCODINGS = {
   get: { method: "GET", isWrite: false, isIdempotent: true },
   list: { method: "GET", isWrite: false, isIdempotent: true },
   watch: { method: "GET", isWrite: false, isIdempotent: true },
@@ -55,16 +55,16 @@ export const WIRE_FORMS = {
   // JSON is YAML: the API server knows no JSON form of this one.
   apply: { method: "PATCH", contentType: "application/apply-patch+yaml", isWrite: true, isIdempotent: true },
   delete: { method: "DELETE", contentType: "application/json", isWrite: true, isIdempotent: true },
-} as const satisfies Record<Verb, WireForm>;
+} as const satisfies Record<Verb, VerbEncoding>;
 
 /** A resource with its subresource, as RBAC rules and metrics name it. */
-export function resourceName({ kind, place }: ApiCall): string {
-  return place.subresource === undefined ? kind.plural : `${kind.plural}/${place.subresource}`;
+export function resourceName({ kind, target }: ApiCall): string {
+  return target.subresource === undefined ? kind.plural : `${kind.plural}/${target.subresource}`;
 }
 
 /** The call in words: `update statefulsets default/db`. */
-export function callText(call: ApiCall): string {
-  const { namespace, name } = call.place;
-  const where = [namespace, name].filter((part) => part !== undefined && part !== "").join("/");
-  return `${call.verb} ${resourceName(call)}${where === "" ? "" : ` ${where}`}`;
+export function describeCall(call: ApiCall): string {
+  const { namespace, name } = call.target;
+  const path = [namespace, name].filter((part) => part !== undefined && part !== "").join("/");
+  return `${call.verb} ${resourceName(call)}${path === "" ? "" : ` ${path}`}`;
 }

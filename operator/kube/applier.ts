@@ -1,16 +1,16 @@
 import { hash } from "node:crypto";
 import { FIELD_MANAGER } from "../types/names.ts";
-import { BRIEFLY } from "./api-call.ts";
+import { SHORT_CALL_LIMITS } from "./api-call.ts";
 import type { KubeClient } from "./kube-client.ts";
-import type { KubeObject, WantedObject } from "./kube-object.ts";
+import type { KubeObject, DesiredKubeObject } from "./kube-object.ts";
 import { keyText } from "./object-key.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
 /** Objects whose last application is remembered; beyond it the oldest is forgotten and applied once more. */
-const REMEMBERED_MAX = 20_000;
+const MAX_TRACKED_OBJECTS = 20_000;
 
 /** Where an answer of the API server is put: the informer of that kind. */
-export interface ObjectMemory<T extends KubeObject> {
+export interface WriteThroughCache<T extends KubeObject> {
   remember(object: T): void;
 }
 
@@ -18,9 +18,9 @@ export interface ObjectMemory<T extends KubeObject> {
 export type ApplyGuard = "none" | "unchanged";
 
 /** Digests of what we asked for, and of which fields were ours right afterwards. */
-interface Applied {
+interface AppliedDigests {
   /** With all fields in the order that they had. Nearly every look finds them so, and sorting them costs many times as much. */
-  readonly asWritten: string;
+  readonly unsorted: string;
   readonly sorted: string;
 }
 
@@ -32,15 +32,15 @@ interface Applied {
  */
 export class Applier {
   readonly #client: KubeClient;
-  readonly #applied = new Map<string, Applied>();
+  readonly #applied = new Map<string, AppliedDigests>();
 
   constructor(client: KubeClient) {
     this.#client = client;
   }
 
   /** Whether the object is what was last applied, so that `apply` would send nothing. */
-  isApplied(kind: ResourceKind, wanted: WantedObject, live: KubeObject): boolean {
-    return isApplied(this.#applied.get(placeText(kind, wanted)), live, wanted);
+  isApplied(kind: ResourceKind, desired: DesiredKubeObject, live: KubeObject): boolean {
+    return isApplied(this.#applied.get(appliedKey(kind, desired)), live, desired);
   }
 
   /**
@@ -50,55 +50,62 @@ export class Applier {
    */
   async apply<T extends KubeObject>(
     kind: ResourceKind<T>,
-    wanted: WantedObject,
+    desired: DesiredKubeObject,
     live: T | undefined,
-    memory: ObjectMemory<T>,
+    cache: WriteThroughCache<T>,
     guard: ApplyGuard = "none",
   ): Promise<T> {
-    const place = placeText(kind, wanted);
-    if (live && isApplied(this.#applied.get(place), live, wanted)) return live;
+    const key = appliedKey(kind, desired);
+    if (live && isApplied(this.#applied.get(key), live, desired)) return live;
     // What is made at the very moment by somebody else is not taken from him.
-    const object = await this.#client.apply(kind, live && guard === "unchanged" ? over(live, wanted) : wanted, {
-      force: live !== undefined,
-      ...BRIEFLY,
-    });
-    const both = [wanted, ownFields(object)];
-    this.#remember(place, { asWritten: digest(JSON.stringify(both)), sorted: digest(stableText(both)) });
-    memory.remember(object);
+    const object = await this.#client.apply(
+      kind,
+      live && guard === "unchanged" ? withResourceVersion(live, desired) : desired,
+      {
+        force: live !== undefined,
+        ...SHORT_CALL_LIMITS,
+      },
+    );
+    const state = [desired, appliedFields(object)];
+    this.#record(key, { unsorted: digest(JSON.stringify(state)), sorted: digest(stableStringify(state)) });
+    cache.remember(object);
     return object;
   }
 
-  #remember(place: string, applied: Applied): void {
-    this.#applied.delete(place);
-    this.#applied.set(place, applied);
-    if (this.#applied.size <= REMEMBERED_MAX) return;
+  #record(key: string, applied: AppliedDigests): void {
+    this.#applied.delete(key);
+    this.#applied.set(key, applied);
+    if (this.#applied.size <= MAX_TRACKED_OBJECTS) return;
     const [oldest] = this.#applied.keys();
     if (oldest !== undefined) this.#applied.delete(oldest);
   }
 }
 
 /** The API server refuses it if the object has another version by now. */
-function over({ metadata: { resourceVersion } }: KubeObject, wanted: WantedObject): WantedObject {
-  const metadata = { ...wanted.metadata, ...(resourceVersion !== undefined && { resourceVersion }) };
-  return { ...wanted, metadata };
+function withResourceVersion(
+  { metadata: { resourceVersion } }: KubeObject,
+  desired: DesiredKubeObject,
+): DesiredKubeObject {
+  const metadata = { ...desired.metadata, ...(resourceVersion !== undefined && { resourceVersion }) };
+  return { ...desired, metadata };
 }
 
-function isApplied(applied: Applied | undefined, live: KubeObject, wanted: WantedObject): boolean {
+function isApplied(applied: AppliedDigests | undefined, live: KubeObject, desired: DesiredKubeObject): boolean {
   if (!applied || live.metadata.deletionTimestamp !== undefined) return false;
-  const both = [wanted, ownFields(live)];
-  return applied.asWritten === digest(JSON.stringify(both)) || applied.sorted === digest(stableText(both));
+  const state = [desired, appliedFields(live)];
+  return applied.unsorted === digest(JSON.stringify(state)) || applied.sorted === digest(stableStringify(state));
 }
 
 /** The fields that the API server counts as applied by us. */
-function ownFields({ metadata }: KubeObject): unknown {
-  const own = metadata.managedFields?.filter(
+function appliedFields({ metadata }: KubeObject): unknown {
+  const entries = metadata.managedFields?.filter(
     ({ manager, operation, subresource }) =>
       manager === FIELD_MANAGER && operation === "Apply" && (subresource ?? "") === "",
   );
-  return own?.map(({ fieldsV1 }) => fieldsV1);
+  return entries?.map(({ fieldsV1 }) => fieldsV1);
 }
 
-function placeText({ apiVersion, plural }: ResourceKind, { metadata }: WantedObject): string {
+function appliedKey({ apiVersion, plural }: ResourceKind, { metadata }: DesiredKubeObject): string {
   return `${apiVersion} ${plural} ${keyText({ namespace: metadata?.namespace ?? "", name: metadata?.name ?? "" })}`;
 }
 
@@ -107,7 +114,7 @@ function digest(text: string): string {
 }
 
 /** JSON with the fields of every object in one order. */
-function stableText(value: unknown): string {
+function stableStringify(value: unknown): string {
   return (
     JSON.stringify(value, (_name, part: unknown) =>
       typeof part === "object" && part !== null && !Array.isArray(part)

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import { AgentPool, type Purpose } from "./agent-pool.ts";
-import { callText, resourceName, WIRE_FORMS, type ApiCall, type FinishedCall } from "./api-call.ts";
+import { AgentPool, type ConnectionPurpose } from "./agent-pool.ts";
+import { describeCall, resourceName, VERB_ENCODINGS, type ApiCall, type FinishedCall } from "./api-call.ts";
 import { pause, type Clock } from "./clock.ts";
 import type { Connection } from "./connection.ts";
 import { Deadline } from "./deadline.ts";
@@ -8,7 +8,7 @@ import { connectionFault, openExchange, readBody } from "./http-exchange.ts";
 import { KubeError } from "./kube-error.ts";
 import { resourcePath } from "./resource-kind.ts";
 import { CALL_ATTEMPTS_MAX, retryDelayMs } from "./retry-policy.ts";
-import { faultOf, faultText, type StatusBody } from "./status-fault.ts";
+import { statusFault, statusMessage, type StatusBody } from "./status-fault.ts";
 
 /** How long one attempt may take, unless the call says otherwise. */
 const CALL_TIMEOUT_MS = 30_000;
@@ -16,7 +16,7 @@ const CALL_TIMEOUT_MS = 30_000;
 const CALL_TOTAL_MS = 60_000;
 
 /** What calls are made with. */
-export interface CallerOptions {
+export interface ApiCallerOptions {
   readonly connection: Connection;
   readonly clock: Clock;
   /** From 0 to 1: spreads retries. */
@@ -31,12 +31,12 @@ export interface CallerOptions {
 }
 
 /** Sends calls to the API server: authentication, time limits, retries where they do no harm, faults in a closed set. */
-export class Caller {
-  readonly #options: CallerOptions;
+export class ApiCaller {
+  readonly #options: ApiCallerOptions;
   readonly #server: URL;
   readonly #agents: AgentPool;
 
-  constructor(options: CallerOptions) {
+  constructor(options: ApiCallerOptions) {
     this.#options = options;
     this.#server = new URL(options.connection.server);
     this.#agents = new AgentPool(this.#server);
@@ -51,7 +51,7 @@ export class Caller {
         return await this.#attempt(call);
       } catch (error) {
         if (!(error instanceof KubeError) || clock.monotonicMs() - startMs > CALL_TOTAL_MS) throw error;
-        const { isIdempotent } = WIRE_FORMS[call.verb];
+        const { isIdempotent } = VERB_ENCODINGS[call.verb];
         const attemptsMax = call.attemptsMax ?? CALL_ATTEMPTS_MAX;
         const delayMs = retryDelayMs({ fault: error.fault, isIdempotent, attempt, attemptsMax }, random);
         if (delayMs === undefined) throw error;
@@ -64,23 +64,23 @@ export class Caller {
    * The body of an answer that goes on, chunk by chunk. It has to begin as soon as that of any call; then each chunk gives
    * it `silenceMs` again, so that a connection which nobody serves any more is given up. Never tried again here.
    */
-  async *stream(call: ApiCall, silenceMs: number): AsyncGenerator<Buffer, void, undefined> {
-    const deadline = this.#deadline(call);
+  async *stream(call: ApiCall, idleTimeoutMs: number): AsyncGenerator<Buffer, void, undefined> {
+    const deadline = this.#createDeadline(call);
     const startMs = this.#options.clock.monotonicMs();
     let isOpen = false;
     try {
-      const answer = await this.#open(call, "watch", deadline.signal);
-      if (!isSuccess(answer)) throw await errorOf(call, answer);
+      const response = await this.#open(call, "watch", deadline.signal);
+      if (!isSuccess(response)) throw await responseError(call, response);
       isOpen = true;
       this.#observe(call, "200", startMs);
-      deadline.extend(silenceMs);
-      for await (const chunk of answer as AsyncIterable<Buffer>) {
-        deadline.extend(silenceMs);
+      deadline.extend(idleTimeoutMs);
+      for await (const chunk of response as AsyncIterable<Buffer>) {
+        deadline.extend(idleTimeoutMs);
         yield chunk;
       }
     } catch (error) {
-      const failure = this.#failure(call, error, deadline);
-      if (!isOpen) this.#observe(call, codeOf(failure), startMs);
+      const failure = this.#toKubeError(call, error, deadline);
+      if (!isOpen) this.#observe(call, metricCode(failure), startMs);
       throw failure;
     } finally {
       deadline.end();
@@ -94,40 +94,40 @@ export class Caller {
 
   async #attempt(call: ApiCall): Promise<unknown> {
     const startMs = this.#options.clock.monotonicMs();
-    const deadline = this.#deadline(call);
+    const deadline = this.#createDeadline(call);
     try {
       this.#checkMayWrite(call);
-      const answer = await this.#open(call, "call", deadline.signal);
-      if (!isSuccess(answer)) throw await errorOf(call, answer);
-      const text = await readBody(answer);
-      this.#observe(call, String(answer.statusCode), startMs);
+      const response = await this.#open(call, "call", deadline.signal);
+      if (!isSuccess(response)) throw await responseError(call, response);
+      const text = await readBody(response);
+      this.#observe(call, String(response.statusCode), startMs);
       return text === "" ? undefined : JSON.parse(text);
     } catch (error) {
-      const failure = this.#failure(call, error, deadline);
-      this.#observe(call, codeOf(failure), startMs);
+      const failure = this.#toKubeError(call, error, deadline);
+      this.#observe(call, metricCode(failure), startMs);
       throw failure;
     } finally {
       deadline.end();
     }
   }
 
-  async #open(call: ApiCall, purpose: Purpose, signal: AbortSignal): Promise<IncomingMessage> {
+  async #open(call: ApiCall, purpose: ConnectionPurpose, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await this.#options.connection.credentials();
     // It may have taken its time, an exec plugin for instance.
     if (signal.aborted) throw new Error("canceled before it was sent");
     this.#checkMayWrite(call);
-    const form = WIRE_FORMS[call.verb];
+    const encoding = VERB_ENCODINGS[call.verb];
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
     return openExchange({
-      method: form.method,
+      method: encoding.method,
       url: this.#url(call),
       headers: {
         ...credentials.headers,
         Accept: "application/json",
         "User-Agent": this.#options.userAgent,
-        ...("contentType" in form &&
+        ...("contentType" in encoding &&
           body !== undefined && {
-            "Content-Type": form.contentType,
+            "Content-Type": encoding.contentType,
             "Content-Length": String(Buffer.byteLength(body)),
           }),
       },
@@ -137,9 +137,9 @@ export class Caller {
     });
   }
 
-  #url({ kind, place, query = {} }: ApiCall): URL {
+  #url({ kind, target, query = {} }: ApiCall): URL {
     const url = new URL(this.#server);
-    url.pathname = url.pathname.replace(/\/$/, "") + resourcePath(kind, place);
+    url.pathname = url.pathname.replace(/\/$/, "") + resourcePath(kind, target);
     for (const [name, value] of Object.entries(query)) {
       if (value !== undefined) url.searchParams.set(name, String(value));
     }
@@ -147,28 +147,31 @@ export class Caller {
   }
 
   #checkMayWrite(call: ApiCall): void {
-    if (!WIRE_FORMS[call.verb].isWrite || this.#options.mayWrite?.() !== false) return;
-    throw new KubeError({ kind: "NotLeader" }, `${callText(call)}: not sent, because this operator is not the leader`);
+    if (!VERB_ENCODINGS[call.verb].isWrite || this.#options.mayWrite?.() !== false) return;
+    throw new KubeError(
+      { kind: "NotLeader" },
+      `${describeCall(call)}: not sent, because this operator is not the leader`,
+    );
   }
 
-  #deadline({ timeoutMs = CALL_TIMEOUT_MS, signal }: ApiCall): Deadline {
+  #createDeadline({ timeoutMs = CALL_TIMEOUT_MS, signal }: ApiCall): Deadline {
     return new Deadline(this.#options.clock, timeoutMs, signal);
   }
 
-  #failure(call: ApiCall, error: unknown, deadline: Deadline): KubeError {
-    const what = callText(call);
+  #toKubeError(call: ApiCall, error: unknown, deadline: Deadline): KubeError {
+    const description = describeCall(call);
     if (deadline.reason === "late") {
       const seconds = String(deadline.timeoutMs / 1000);
-      return new KubeError({ kind: "Timeout" }, `${what}: the API server did not respond for ${seconds} s`, {
+      return new KubeError({ kind: "Timeout" }, `${description}: the API server did not respond for ${seconds} s`, {
         cause: error,
       });
     }
     if (deadline.reason === "cancelled") {
-      return new KubeError({ kind: "Cancelled" }, `${what}: canceled by the caller`, { cause: error });
+      return new KubeError({ kind: "Cancelled" }, `${description}: canceled by the caller`, { cause: error });
     }
     if (error instanceof KubeError) return error;
     if (error instanceof SyntaxError) {
-      return new KubeError({ kind: "Unavailable", isSent: true }, `${what}: the response is not JSON`, {
+      return new KubeError({ kind: "Unavailable", isSent: true }, `${description}: the response is not JSON`, {
         cause: error,
       });
     }
@@ -185,15 +188,15 @@ function isSuccess({ statusCode = 0 }: IncomingMessage): boolean {
   return statusCode >= 200 && statusCode < 300;
 }
 
-function codeOf({ status, fault }: KubeError): string {
+function metricCode({ status, fault }: KubeError): string {
   return status === undefined ? fault.kind : String(status);
 }
 
-async function errorOf(call: ApiCall, answer: IncomingMessage): Promise<KubeError> {
-  const status = answer.statusCode ?? 0;
-  const body = parseStatus(await readBody(answer));
-  const fault = faultOf(status, body, answer.headers["retry-after"]);
-  return new KubeError(fault, `${callText(call)}: ${faultText(status, body)}`, { status });
+async function responseError(call: ApiCall, response: IncomingMessage): Promise<KubeError> {
+  const status = response.statusCode ?? 0;
+  const body = parseStatus(await readBody(response));
+  const fault = statusFault(status, body, response.headers["retry-after"]);
+  return new KubeError(fault, `${describeCall(call)}: ${statusMessage(status, body)}`, { status });
 }
 
 function parseStatus(text: string): StatusBody {

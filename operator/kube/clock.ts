@@ -17,24 +17,24 @@ export interface Clock {
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   unixMs: () => Date.now(),
-  after: (delayMs, run) => cancelling(setTimeout(run, delayMs)),
-  every: (periodMs, run) => cancelling(setInterval(run, periodMs)),
+  after: (delayMs, run) => toTimer(setTimeout(run, delayMs)),
+  every: (periodMs, run) => toTimer(setInterval(run, periodMs)),
 };
 
 /** Ends after that time, or as soon as the signal is given: who was interrupted asks the signal. */
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted) return Promise.resolve();
   return new Promise((resolve) => {
-    const end = (): void => {
+    const finish = (): void => {
       timer.cancel();
-      signal?.removeEventListener("abort", end);
+      signal?.removeEventListener("abort", finish);
       resolve();
     };
-    const timer = clock.after(delayMs, end);
-    signal?.addEventListener("abort", end);
+    const timer = clock.after(delayMs, finish);
+    signal?.addEventListener("abort", finish);
   });
 }
 
-function cancelling(timer: NodeJS.Timeout): Timer {
+function toTimer(timer: NodeJS.Timeout): Timer {
   return { cancel: () => clearTimeout(timer) };
 }

@@ -5,15 +5,15 @@ export class Deadline {
   readonly #controller = new AbortController();
   readonly #clock: Clock;
   #timeoutMs: number;
-  readonly #caller: AbortSignal | undefined;
+  readonly #callerSignal: AbortSignal | undefined;
   #timer: Timer | undefined;
   #reason: "none" | "late" | "cancelled" = "none";
 
-  constructor(clock: Clock, timeoutMs: number, caller: AbortSignal | undefined) {
+  constructor(clock: Clock, timeoutMs: number, callerSignal: AbortSignal | undefined) {
     this.#clock = clock;
-    this.#caller = caller;
-    if (caller?.aborted) this.#cancel();
-    else caller?.addEventListener("abort", this.#cancel);
+    this.#callerSignal = callerSignal;
+    if (callerSignal?.aborted) this.#cancel();
+    else callerSignal?.addEventListener("abort", this.#cancel);
     this.#timeoutMs = timeoutMs;
     this.extend(timeoutMs);
   }
@@ -42,7 +42,7 @@ export class Deadline {
   /** The call is over: nothing is aborted any more. */
   end(): void {
     this.#timer?.cancel();
-    this.#caller?.removeEventListener("abort", this.#cancel);
+    this.#callerSignal?.removeEventListener("abort", this.#cancel);
   }
 
   #abort(reason: "late" | "cancelled"): void {

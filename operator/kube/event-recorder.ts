@@ -7,15 +7,15 @@ import { microTime } from "./micro-time.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
 /** The same event within this time is the same series (client-go: finishTime). */
-const SERIES_MS = 6 * 60_000;
+const SERIES_WINDOW_MS = 6 * 60_000;
 /** A series is written at most once in this time. */
-const SERIES_WRITE_MS = 60_000;
+const SERIES_WRITE_INTERVAL_MS = 60_000;
 /** Events of one object: enough for a whole change of its members, and then one in ten seconds. */
-const OBJECT_EVENTS = { burst: 60, perSecond: 0.1 } as const;
+const OBJECT_RATE_LIMIT = { burst: 60, perSecond: 0.1 } as const;
 /** Events that wait to be sent; more are dropped. */
 const UNSENT_MAX = 200;
 /** Series and objects that are remembered; beyond it the oldest are forgotten. */
-const REMEMBERED_MAX = 2_000;
+const MAX_CACHE_ENTRIES = 2_000;
 /** The API server's limits (events.k8s.io/v1). */
 const NOTE_CHARACTERS_MAX = 1024;
 const NAME_CHARACTERS_MAX = 200;
@@ -69,15 +69,17 @@ export class EventRecorder {
   emit(notice: EventNotice): void {
     const nowMs = this.#options.clock.monotonicMs();
     const key = seriesKey(notice);
-    const known = this.#series.get(key);
-    if (known && nowMs - known.lastMs < SERIES_MS) return this.#repeat(known, nowMs);
-    known?.timer?.cancel();
+    const existing = this.#series.get(key);
+    if (existing && nowMs - existing.lastMs < SERIES_WINDOW_MS) return this.#repeat(existing, nowMs);
+    existing?.timer?.cancel();
     if (!this.#bucket(`${notice.regarding.metadata.uid ?? ""}/${notice.budget ?? ""}`, nowMs).tryTake(nowMs)) {
       return this.#options.onDropped(notice, "too many events for one object");
     }
-    const name = this.#name(notice.regarding.metadata.name);
-    remember(this.#series, key, { notice, name, count: 1, written: 1, lastMs: nowMs, timer: undefined });
-    this.#send(notice, () => this.#options.client.create(eventKind, this.#object(notice, name), { attemptsMax: 3 }));
+    const name = this.#eventName(notice.regarding.metadata.name);
+    setBounded(this.#series, key, { notice, name, count: 1, written: 1, lastMs: nowMs, timer: undefined });
+    this.#send(notice, () =>
+      this.#options.client.create(eventKind, this.#buildEvent(notice, name), { attemptsMax: 3 }),
+    );
   }
 
   /** Ends when all events given so far are written or dropped, series included. */
@@ -95,7 +97,7 @@ export class EventRecorder {
     series.lastMs = nowMs;
     if (series.timer) return;
     this.#writeSeries(series);
-    series.timer = this.#options.clock.after(SERIES_WRITE_MS, () => {
+    series.timer = this.#options.clock.after(SERIES_WRITE_INTERVAL_MS, () => {
       series.timer = undefined;
       if (series.count > series.written) this.#writeSeries(series);
     });
@@ -105,11 +107,11 @@ export class EventRecorder {
     const { client, clock } = this.#options;
     const { notice, name, count } = series;
     series.written = count;
-    const place = { namespace: namespaceOf(notice.regarding), name };
+    const key = { namespace: namespaceOf(notice.regarding), name };
     const patch = { series: { count, lastObservedTime: microTime(clock.unixMs()) } };
     this.#send(notice, async () => {
       try {
-        await client.mergePatch(eventKind, place, patch, { attemptsMax: 3 });
+        await client.mergePatch(eventKind, key, patch, { attemptsMax: 3 });
       } catch (error) {
         // Events are kept for an hour: the next one begins a new series.
         if (isFault(error, "NotFound")) this.#series.delete(seriesKey(notice));
@@ -133,7 +135,7 @@ export class EventRecorder {
     });
   }
 
-  #object({ regarding, type, reason, action, note }: EventNotice, name: string): object {
+  #buildEvent({ regarding, type, reason, action, note }: EventNotice, name: string): object {
     const { apiVersion, kind, metadata } = regarding;
     return {
       metadata: { name, namespace: namespaceOf(regarding) },
@@ -156,14 +158,14 @@ export class EventRecorder {
   }
 
   #bucket(uid: string, nowMs: number): TokenBucket {
-    const bucket = this.#buckets.get(uid) ?? new TokenBucket(OBJECT_EVENTS, nowMs);
-    remember(this.#buckets, uid, bucket);
+    const bucket = this.#buckets.get(uid) ?? new TokenBucket(OBJECT_RATE_LIMIT, nowMs);
+    setBounded(this.#buckets, uid, bucket);
     return bucket;
   }
 
-  #name(regarding: string): string {
-    const moment = this.#options.clock.unixMs().toString(16);
-    return `${regarding.slice(0, NAME_CHARACTERS_MAX)}.${moment}-${(this.#sequence++).toString(16)}`;
+  #eventName(regarding: string): string {
+    const timestamp = this.#options.clock.unixMs().toString(16);
+    return `${regarding.slice(0, NAME_CHARACTERS_MAX)}.${timestamp}-${(this.#sequence++).toString(16)}`;
   }
 }
 
@@ -176,10 +178,10 @@ function namespaceOf({ metadata }: KubeObject): string {
 }
 
 /** Puts an entry last and forgets the first one beyond the limit. */
-function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+function setBounded<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);
   map.set(key, value);
-  if (map.size <= REMEMBERED_MAX) return;
+  if (map.size <= MAX_CACHE_ENTRIES) return;
   const [oldest] = map.keys();
   if (oldest !== undefined) map.delete(oldest);
 }

@@ -3,7 +3,7 @@ import { request as httpsRequest } from "node:https";
 import { KubeError } from "./kube-error.ts";
 
 /** The largest answer that is read: a page of 500 objects, each of the largest size, stays below it only if they are few. */
-const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
+const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 /** One HTTP request. */
 export interface HttpCall {
@@ -26,13 +26,13 @@ export function openExchange({ method, url, headers, body, agent, signal }: Http
 }
 
 /** The whole body of an answer. */
-export async function readBody(answer: IncomingMessage): Promise<string> {
+export async function readBody(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
+  for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > ANSWER_BYTES_MAX) {
-      throw new KubeError({ kind: "Invalid", causes: [] }, `the response exceeds ${String(ANSWER_BYTES_MAX)} bytes`);
+    if (bytes > MAX_RESPONSE_BYTES) {
+      throw new KubeError({ kind: "Invalid", causes: [] }, `the response exceeds ${String(MAX_RESPONSE_BYTES)} bytes`);
     }
     chunks.push(chunk);
   }
@@ -40,7 +40,7 @@ export async function readBody(answer: IncomingMessage): Promise<string> {
 }
 
 /** Codes of errors with which a connection never came about: the server has not seen the request. */
-const NOT_SENT: ReadonlySet<string> = new Set([
+const NOT_SENT_CODES: ReadonlySet<string> = new Set([
   "ECONNREFUSED",
   "ENOTFOUND",
   "EAI_AGAIN",
@@ -59,7 +59,7 @@ export function connectionFault(error: unknown, server: string): KubeError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const text = error instanceof Error ? error.message || code : String(error);
   return new KubeError(
-    { kind: "Unavailable", isSent: !NOT_SENT.has(code) },
+    { kind: "Unavailable", isSent: !NOT_SENT_CODES.has(code) },
     `the API server at ${server} cannot be reached: ${text}`,
     { cause: error },
   );

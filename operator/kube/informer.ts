@@ -39,10 +39,10 @@ export class Informer<T extends KubeObject> {
 
   constructor(options: InformerOptions<T>) {
     this.#options = options;
-    this.#cache = new ObjectCache(options.indexes ?? {}, (before, after) => this.#tell(before, after));
+    this.#cache = new ObjectCache(options.indexes ?? {}, (before, after) => this.#notify(before, after));
     const namespaces = options.namespaces ?? [undefined];
     this.#unlisted = new Set(namespaces.keys());
-    this.#reflectors = namespaces.map((namespace, at) => this.#reflector(namespace, at));
+    this.#reflectors = namespaces.map((namespace, index) => this.#createReflector(namespace, index));
   }
 
   /** Whether the cache has been filled; before that an object that is missing may well exist. */
@@ -92,7 +92,7 @@ export class Informer<T extends KubeObject> {
     for (const reflector of this.#reflectors) void reflector.run();
     const { clock, resyncPeriodMs } = this.#options;
     this.#resync = clock.every(resyncPeriodMs, () => {
-      for (const object of this.#cache.list()) this.#tell(undefined, object);
+      for (const object of this.#cache.list()) this.#notify(undefined, object);
     });
   }
 
@@ -102,7 +102,7 @@ export class Informer<T extends KubeObject> {
     for (const reflector of this.#reflectors) reflector.stop();
   }
 
-  #reflector(namespace: string | undefined, at: number): Reflector<T> {
+  #createReflector(namespace: string | undefined, index: number): Reflector<T> {
     const { client, kind, labelSelector, clock, random, onProblem } = this.#options;
     return new Reflector<T>({
       client,
@@ -115,12 +115,12 @@ export class Informer<T extends KubeObject> {
       random,
       onProblem,
       sink: {
-        listed: ({ items, resourceVersion }, isNewHistory) => {
+        onList: ({ items, resourceVersion }, isNewHistory) => {
           this.#cache.replace({ items: items.map(withOwnFieldsOnly), resourceVersion }, namespace, isNewHistory);
-          this.#unlisted.delete(at);
+          this.#unlisted.delete(index);
           if (this.hasSynced) this.#synced.resolve();
         },
-        seen: ({ type, object }) => {
+        onEvent: ({ type, object }) => {
           if (type === "DELETED") this.#cache.remove(object);
           else this.#cache.put(withOwnFieldsOnly(object));
         },
@@ -128,7 +128,7 @@ export class Informer<T extends KubeObject> {
     });
   }
 
-  #tell(before: T | undefined, after: T | undefined): void {
+  #notify(before: T | undefined, after: T | undefined): void {
     const object = after ?? before;
     if (!object) return;
     for (const handler of this.#handlers) handler(keyOf(object));
@@ -143,6 +143,6 @@ export class Informer<T extends KubeObject> {
 function withOwnFieldsOnly<T extends KubeObject>(object: T): T {
   const { managedFields } = object.metadata;
   if (managedFields === undefined) return object;
-  const own = managedFields.filter(({ manager }) => manager === FIELD_MANAGER);
-  return { ...object, metadata: { ...object.metadata, managedFields: own } };
+  const ownEntries = managedFields.filter(({ manager }) => manager === FIELD_MANAGER);
+  return { ...object, metadata: { ...object.metadata, managedFields: ownEntries } };
 }

@@ -21,7 +21,7 @@ export async function* jsonLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<
     if (start === chunk.length) continue;
     pending.push(chunk.subarray(start));
     pendingBytes += chunk.length - start;
-    if (pendingBytes > LINE_BYTES_MAX) throw broken(`a line longer than ${String(LINE_BYTES_MAX)} bytes`);
+    if (pendingBytes > LINE_BYTES_MAX) throw malformedStreamError(`a line longer than ${String(LINE_BYTES_MAX)} bytes`);
   }
 }
 
@@ -29,10 +29,10 @@ function parse(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
-    throw broken(`a line that is not JSON: ${line.slice(0, 80)}`, error);
+    throw malformedStreamError(`a line that is not JSON: ${line.slice(0, 80)}`, error);
   }
 }
 
-function broken(what: string, cause?: unknown): KubeError {
-  return new KubeError({ kind: "Unavailable", isSent: true }, `the watch sent ${what}`, { cause });
+function malformedStreamError(problem: string, cause?: unknown): KubeError {
+  return new KubeError({ kind: "Unavailable", isSent: true }, `the watch sent ${problem}`, { cause });
 }

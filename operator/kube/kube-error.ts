@@ -48,6 +48,6 @@ export function isFault(error: unknown, ...kinds: readonly KubeFault["kind"][]):
 }
 
 /** How long the server wants to be left alone, if it said so. */
-export function retryAfterOf(error: unknown): number | undefined {
+export function retryAfterDelayMs(error: unknown): number | undefined {
   return error instanceof KubeError && "retryAfterMs" in error.fault ? error.fault.retryAfterMs : undefined;
 }

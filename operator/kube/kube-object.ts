@@ -40,7 +40,7 @@ export interface KubeObject {
 }
 
 /** An object as somebody wants it; what kind it is says the `ResourceKind` that goes with it. */
-export interface WantedObject {
+export interface DesiredKubeObject {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: { readonly name?: string; readonly namespace?: string };

@@ -22,7 +22,7 @@ export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
   const cluster = config.getCurrentCluster();
   if (cluster === null) {
     throw new ConnectionError(
-      `the kubeconfig has no current context: select one with --context (${contextsOf(config)})`,
+      `the kubeconfig has no current context: select one with --context (${describeContexts(config)})`,
     );
   }
   if (cluster.server.startsWith("http:") && !cluster.skipTLSVerify) {
@@ -34,24 +34,24 @@ export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
   return {
     server: cluster.server,
     namespace,
-    credentials: () => credentialsOf(config, cluster.proxyUrl !== undefined),
+    credentials: () => loadCredentials(config, cluster.proxyUrl !== undefined),
   };
 }
 
 function load({ file, context }: KubeconfigChoice): KubeConfig {
   const config = new KubeConfig();
   try {
-    const listed = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
+    const paths = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
     if (file !== undefined) config.loadFromFile(file, SKIP_INCOMPLETE);
-    else if (listed.length > 0) for (const path of listed) mergeFile(config, path);
+    else if (paths.length > 0) for (const path of paths) mergeFile(config, path);
     else config.loadFromDefault(SKIP_INCOMPLETE);
   } catch (error) {
-    const which = file === undefined ? "the kubeconfig" : `the kubeconfig ${file}`;
-    throw new ConnectionError(`${which} cannot be read: ${messageOf(error)}`, { cause: error });
+    const source = file === undefined ? "the kubeconfig" : `the kubeconfig ${file}`;
+    throw new ConnectionError(`${source} cannot be read: ${errorMessage(error)}`, { cause: error });
   }
   if (context !== undefined) {
     if (config.getContextObject(context) === null) {
-      throw new ConnectionError(`the kubeconfig has no context "${context}" (${contextsOf(config)})`);
+      throw new ConnectionError(`the kubeconfig has no context "${context}" (${describeContexts(config)})`);
     }
     config.setCurrentContext(context);
   }
@@ -73,10 +73,10 @@ function mergeFile(config: KubeConfig, path: string): void {
   config.currentContext ||= added.currentContext;
 }
 
-async function credentialsOf(config: KubeConfig, isProxied: boolean): Promise<Credentials> {
+async function loadCredentials(config: KubeConfig, isProxied: boolean): Promise<Credentials> {
   const options: RequestOptions = {};
   await config.applyToHTTPSOptions(options);
-  const headers = textHeaders((options.headers ?? {}) as OutgoingHttpHeaders);
+  const headers = stringifyHeaders((options.headers ?? {}) as OutgoingHttpHeaders);
   if (typeof options.auth === "string") {
     headers["Authorization"] = `Basic ${Buffer.from(options.auth).toString("base64")}`;
   }
@@ -94,15 +94,15 @@ async function credentialsOf(config: KubeConfig, isProxied: boolean): Promise<Cr
   };
 }
 
-function textHeaders(headers: OutgoingHttpHeaders): Record<string, string> {
+function stringifyHeaders(headers: OutgoingHttpHeaders): Record<string, string> {
   return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)]));
 }
 
-function contextsOf(config: KubeConfig): string {
+function describeContexts(config: KubeConfig): string {
   const names = config.getContexts().map(({ name }) => name);
   return names.length === 0 ? "it has no contexts" : `contexts: ${names.join(", ")}`;
 }
 
-function messageOf(error: unknown): string {
+function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -9,13 +9,13 @@ import type { KubeObject } from "./kube-object.ts";
 import { namespacedKind, type ResourceKind } from "./resource-kind.ts";
 
 /** Our own kinds. */
-export const clusterKind: ResourceKind<EtcdCluster> = defined(ETCD_CLUSTER);
-export const backupKind: ResourceKind<EtcdBackup> = defined(ETCD_BACKUP);
-export const backupScheduleKind: ResourceKind<EtcdBackupSchedule> = defined(ETCD_BACKUP_SCHEDULE);
-export const backupStoreKind: ResourceKind<EtcdBackupStore> = defined(ETCD_BACKUP_STORE);
-export const restoreKind: ResourceKind<EtcdRestore> = defined(ETCD_RESTORE);
-export const userKind: ResourceKind<EtcdUser> = defined(ETCD_USER);
+export const clusterKind: ResourceKind<EtcdCluster> = toResourceKind(ETCD_CLUSTER);
+export const backupKind: ResourceKind<EtcdBackup> = toResourceKind(ETCD_BACKUP);
+export const backupScheduleKind: ResourceKind<EtcdBackupSchedule> = toResourceKind(ETCD_BACKUP_SCHEDULE);
+export const backupStoreKind: ResourceKind<EtcdBackupStore> = toResourceKind(ETCD_BACKUP_STORE);
+export const restoreKind: ResourceKind<EtcdRestore> = toResourceKind(ETCD_RESTORE);
+export const userKind: ResourceKind<EtcdUser> = toResourceKind(ETCD_USER);
 
-function defined<T extends KubeObject>({ kind, plural }: KindDefinition): ResourceKind<T> {
+function toResourceKind<T extends KubeObject>({ kind, plural }: KindDefinition): ResourceKind<T> {
   return namespacedKind<T>(API_VERSION, kind, plural);
 }

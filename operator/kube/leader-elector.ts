@@ -49,7 +49,7 @@ export class LeaderElector {
   readonly #times: ElectionTimes;
   readonly #stopped = new AbortController();
   #state: "candidate" | "leading" | "over" = "candidate";
-  #seen: { readonly lease: Lease; readonly atMs: number } | undefined;
+  #observed: { readonly lease: Lease; readonly atMs: number } | undefined;
   /** When the request was sent that last renewed the lease. */
   #renewedMs = 0;
   #deadline: Timer | undefined;
@@ -68,7 +68,7 @@ export class LeaderElector {
 
   /** Who holds the lease as far as is known. */
   holder(): string | undefined {
-    return holderOf(this.#seen?.lease);
+    return leaseHolder(this.#observed?.lease);
   }
 
   /** Begins to stand for election, until it is lost or `stop`. */
@@ -105,34 +105,34 @@ export class LeaderElector {
 
   async #tryOnce(): Promise<void> {
     const { client, clock, lease: key, identity } = this.#options;
-    if (this.#state === "leading" && this.#seen) {
+    if (this.#state === "leading" && this.#observed) {
       const sentMs = clock.monotonicMs();
-      const renewed = await this.#update(this.#seen.lease, sentMs);
+      const renewed = await this.#update(this.#observed.lease, sentMs);
       if (renewed) return;
     }
-    const found = await client.find(leaseKind, key, this.#limits());
+    const current = await client.find(leaseKind, key, this.#limits());
     const sentMs = clock.monotonicMs();
-    if (!found) return this.#create(sentMs);
-    this.#see(found);
-    const holder = holderOf(found);
+    if (!current) return this.#create(sentMs);
+    this.#observe(current);
+    const holder = leaseHolder(current);
     if (holder !== undefined && holder !== identity) {
       if (this.#state === "leading") return this.#lose(`${holder} has acquired the Lease`);
-      if (sentMs < (this.#seen?.atMs ?? sentMs) + leaseMsOf(found, this.#times)) return;
+      if (sentMs < (this.#observed?.atMs ?? sentMs) + leaseDurationMs(current, this.#times)) return;
     }
-    await this.#update(found, sentMs);
+    await this.#update(current, sentMs);
   }
 
   async #create(sentMs: number): Promise<void> {
     const { client, lease } = this.#options;
-    const object = { metadata: { ...lease }, spec: this.#spec(undefined) };
-    this.#held(await client.create(leaseKind, object, this.#limits()), sentMs);
+    const object = { metadata: { ...lease }, spec: this.#buildSpec(undefined) };
+    this.#onLeaseWritten(await client.create(leaseKind, object, this.#limits()), sentMs);
   }
 
   /** Writes our name into the lease; false if it has changed or gone since it was read. */
   async #update(lease: Lease, sentMs: number): Promise<boolean> {
     try {
-      const object = { ...lease, spec: this.#spec(lease) };
-      this.#held(await this.#options.client.update(leaseKind, object, this.#limits()), sentMs);
+      const object = { ...lease, spec: this.#buildSpec(lease) };
+      this.#onLeaseWritten(await this.#options.client.update(leaseKind, object, this.#limits()), sentMs);
       return true;
     } catch (error) {
       if (isFault(error, "Conflict", "NotFound")) return false;
@@ -140,32 +140,32 @@ export class LeaderElector {
     }
   }
 
-  #spec(before: Lease | undefined): NonNullable<Lease["spec"]> {
+  #buildSpec(previous: Lease | undefined): NonNullable<Lease["spec"]> {
     const { clock, identity } = this.#options;
     const now = microTime(clock.unixMs());
-    const isOurs = holderOf(before) === identity;
-    const transitions = before?.spec?.leaseTransitions ?? 0;
+    const isHeldByUs = leaseHolder(previous) === identity;
+    const transitions = previous?.spec?.leaseTransitions ?? 0;
     return {
       holderIdentity: identity,
       leaseDurationSeconds: Math.ceil(this.#times.leaseMs / 1000),
-      acquireTime: isOurs ? (before?.spec?.acquireTime ?? now) : now,
+      acquireTime: isHeldByUs ? (previous?.spec?.acquireTime ?? now) : now,
       renewTime: now,
-      leaseTransitions: before === undefined || isOurs ? transitions : transitions + 1,
+      leaseTransitions: previous === undefined || isHeldByUs ? transitions : transitions + 1,
     };
   }
 
-  #see(lease: Lease): void {
-    const isSame = this.#seen?.lease.metadata.resourceVersion === lease.metadata.resourceVersion;
-    if (!isSame) this.#seen = { lease, atMs: this.#options.clock.monotonicMs() };
+  #observe(lease: Lease): void {
+    const isSame = this.#observed?.lease.metadata.resourceVersion === lease.metadata.resourceVersion;
+    if (!isSame) this.#observed = { lease, atMs: this.#options.clock.monotonicMs() };
   }
 
-  #held(lease: Lease, sentMs: number): void {
+  #onLeaseWritten(lease: Lease, sentMs: number): void {
     if (this.#state === "over") return;
-    this.#see(lease);
+    this.#observe(lease);
     this.#renewedMs = sentMs;
     this.#deadline?.cancel();
-    const leftMs = sentMs + this.#times.renewDeadlineMs - this.#options.clock.monotonicMs();
-    this.#deadline = this.#options.clock.after(leftMs, () => {
+    const remainingMs = sentMs + this.#times.renewDeadlineMs - this.#options.clock.monotonicMs();
+    this.#deadline = this.#options.clock.after(remainingMs, () => {
       this.#lose(`the Lease could not be renewed for ${String(this.#times.renewDeadlineMs / 1000)} s`);
     });
     if (this.#state === "leading") return;
@@ -183,8 +183,8 @@ export class LeaderElector {
 
   async #release(): Promise<void> {
     const { client, clock } = this.#options;
-    if (!this.#seen) return;
-    const { lease } = this.#seen;
+    if (!this.#observed) return;
+    const { lease } = this.#observed;
     const spec = { ...lease.spec, holderIdentity: "", leaseDurationSeconds: 1, renewTime: microTime(clock.unixMs()) };
     const object = { ...lease, spec };
     try {
@@ -201,11 +201,11 @@ export class LeaderElector {
   }
 }
 
-function holderOf(lease: Lease | undefined): string | undefined {
+function leaseHolder(lease: Lease | undefined): string | undefined {
   return lease?.spec?.holderIdentity || undefined;
 }
 
-function leaseMsOf(lease: Lease, times: ElectionTimes): number {
+function leaseDurationMs(lease: Lease, times: ElectionTimes): number {
   const seconds = lease.spec?.leaseDurationSeconds;
   return seconds === undefined ? times.leaseMs : seconds * 1000;
 }

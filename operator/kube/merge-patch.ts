@@ -7,9 +7,9 @@ export function mergePatch(from: unknown, to: object): Readonly<Record<string, u
   const after = to as Readonly<Record<string, unknown>>;
   const patch: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(after)) {
-    const known = before[name];
-    if (value === undefined || isSame(known, value)) continue;
-    patch[name] = isObject(known) && isObject(value) ? (mergePatch(known, value) ?? {}) : value;
+    const oldValue = before[name];
+    if (value === undefined || isSame(oldValue, value)) continue;
+    patch[name] = isObject(oldValue) && isObject(value) ? (mergePatch(oldValue, value) ?? {}) : value;
   }
   for (const name of Object.keys(before)) {
     // The protocol's word for "take it away".
@@ -23,7 +23,7 @@ export function isSame(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (Array.isArray(left) || Array.isArray(right)) {
     if (!Array.isArray(left) || !Array.isArray(right) || left.length !== right.length) return false;
-    return left.every((item, at) => isSame(item, right[at]));
+    return left.every((item, index) => isSame(item, right[index]));
   }
   if (!isObject(left) || !isObject(right)) return false;
   const names = new Set([...Object.keys(left), ...Object.keys(right)]);

@@ -20,12 +20,12 @@ export class ObjectCache<T extends KubeObject> {
     string,
     { readonly valuesOf: IndexFunction<T>; readonly keys: Map<string, Set<string>> }
   >;
-  readonly #changed: ChangeListener<T>;
+  readonly #onChange: ChangeListener<T>;
 
-  constructor(indexes: Readonly<Record<string, IndexFunction<T>>>, changed: ChangeListener<T>) {
+  constructor(indexes: Readonly<Record<string, IndexFunction<T>>>, onChange: ChangeListener<T>) {
     const entries = Object.entries(indexes);
     this.#indexes = new Map(entries.map(([name, valuesOf]) => [name, { valuesOf, keys: new Map() }]));
-    this.#changed = changed;
+    this.#onChange = onChange;
   }
 
   get size(): number {
@@ -71,17 +71,17 @@ export class ObjectCache<T extends KubeObject> {
    * `isNewHistory` nothing is later: the server was set back to an earlier state, and that is how it is now.
    */
   replace(list: ObjectList<T>, namespace: string | undefined, isNewHistory: boolean): void {
-    const isLater = ({ metadata }: T): boolean =>
+    const isNewerThanList = ({ metadata }: T): boolean =>
       !isNewHistory && isOlder(list.resourceVersion, metadata.resourceVersion);
     const listed = new Map(list.items.map((object) => [keyOf(object), object]));
-    for (const [key, known] of this.#objects) {
-      const isAsked = namespace === undefined || known.metadata.namespace === namespace;
-      if (isAsked && !listed.has(key) && !isLater(known)) this.#set(key, known, undefined);
+    for (const [key, cached] of this.#objects) {
+      const isInScope = namespace === undefined || cached.metadata.namespace === namespace;
+      if (isInScope && !listed.has(key) && !isNewerThanList(cached)) this.#set(key, cached, undefined);
     }
     for (const [key, object] of listed) {
-      const known = this.#objects.get(key);
-      const isSame = known?.metadata.resourceVersion === object.metadata.resourceVersion;
-      if (!known || (!isSame && !isLater(known))) this.#set(key, known, object);
+      const cached = this.#objects.get(key);
+      const isSame = cached?.metadata.resourceVersion === object.metadata.resourceVersion;
+      if (!cached || (!isSame && !isNewerThanList(cached))) this.#set(key, cached, object);
     }
   }
 
@@ -92,18 +92,18 @@ export class ObjectCache<T extends KubeObject> {
     }
     if (after) this.#objects.set(key, after);
     else this.#objects.delete(key);
-    this.#changed(before, after);
+    this.#onChange(before, after);
   }
 }
 
 function addKey(keys: Map<string, Set<string>>, value: string, key: string): void {
-  const there = keys.get(value);
-  if (there) there.add(key);
+  const keySet = keys.get(value);
+  if (keySet) keySet.add(key);
   else keys.set(value, new Set([key]));
 }
 
 function dropKey(keys: Map<string, Set<string>>, value: string, key: string): void {
-  const there = keys.get(value);
-  there?.delete(key);
-  if (there?.size === 0) keys.delete(value);
+  const keySet = keys.get(value);
+  keySet?.delete(key);
+  if (keySet?.size === 0) keys.delete(value);
 }

@@ -1,4 +1,4 @@
-import type { ObjectMemory } from "./applier.ts";
+import type { WriteThroughCache } from "./applier.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { KubeObject } from "./kube-object.ts";
 import { mergePatch } from "./merge-patch.ts";
@@ -14,13 +14,13 @@ export async function patchStatus<T extends KubeObject & { readonly status?: unk
   kind: ResourceKind<T>,
   live: T,
   status: object,
-  memory: ObjectMemory<T>,
+  cache: WriteThroughCache<T>,
 ): Promise<T> {
   const patch = mergePatch(live.status, status);
   if (patch === undefined) return live;
   const { name, namespace = "", resourceVersion } = live.metadata;
   const body = { metadata: { resourceVersion }, status: patch };
   const object = await client.mergePatch(kind, { namespace, name, subresource: "status" }, body);
-  memory.remember(object);
+  cache.remember(object);
   return object;
 }

@@ -13,8 +13,8 @@ export const PERMIT_KEY_FIELD = "ed25519.pem";
  * replaced, and the Secret is immutable.
  */
 export async function permitKey(client: KubeClient, namespace: string, generate: () => string): Promise<string> {
-  const place = { namespace, name: PERMIT_KEY_SECRET };
-  const secret = (await client.find(secretKind, place)) ?? (await create(client, namespace, generate()));
+  const key = { namespace, name: PERMIT_KEY_SECRET };
+  const secret = (await client.find(secretKind, key)) ?? (await createSecret(client, namespace, generate()));
   const pem = secretBytes(secret.data, PERMIT_KEY_FIELD)?.toString() ?? "";
   if (pem !== "") return pem;
   throw new Error(
@@ -22,7 +22,7 @@ export async function permitKey(client: KubeClient, namespace: string, generate:
   );
 }
 
-async function create(
+async function createSecret(
   client: KubeClient,
   namespace: string,
   pem: string,

@@ -9,20 +9,20 @@ import { isOlder } from "./resource-version.ts";
 const WATCH_SECONDS_MIN = 300;
 const WATCH_SECONDS_MAX = 600;
 /** A watch with nothing to say sends a bookmark about once a minute: after three without one something is wrong. */
-const SILENCE_MS = 180_000;
+const IDLE_TIMEOUT_MS = 180_000;
 /** Waits between failed attempts, doubled each time. */
 const RECONNECT_MIN_MS = 500;
 const RECONNECT_MAX_MS = 10_000;
 /** A watch that has lasted this long was a good one. */
-const GOOD_WATCH_MS = 5_000;
+const HEALTHY_WATCH_MS = 5_000;
 /** After so many failed watches in a row it may be that where they go on from is the trouble: list again. */
 const WATCH_FAILURES_MAX = 5;
 
 /** Where the objects go. */
 export interface ReflectorSink<T> {
   /** `isNewHistory`: the server was set back, by a restore for instance; what was seen later never was. */
-  listed(list: ObjectList<T>, isNewHistory: boolean): void;
-  seen(event: Exclude<WatchEvent<T>, { type: "BOOKMARK" }>): void;
+  onList(list: ObjectList<T>, isNewHistory: boolean): void;
+  onEvent(event: Exclude<WatchEvent<T>, { type: "BOOKMARK" }>): void;
 }
 
 /** What a reflector works with. */
@@ -47,7 +47,7 @@ export class Reflector<T extends KubeObject> {
   /** Where the watch goes on; undefined: list first. */
   #resourceVersion: string | undefined;
   /** The latest state seen. A fresh list is never older, unless the server itself has gone back. */
-  #seenVersion: string | undefined;
+  #latestVersion: string | undefined;
   #failures = 0;
 
   constructor(options: ReflectorOptions<T>) {
@@ -59,11 +59,11 @@ export class Reflector<T extends KubeObject> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
-        await this.#step(signal);
+        await this.#listAndWatch(signal);
       } catch (error) {
         if (signal.aborted) return;
         if (!(error instanceof KubeError)) throw error;
-        this.#failed(error);
+        this.#handleFailure(error);
       }
       if (this.#failures > 0) await pause(this.#options.clock, this.#delayMs(), signal);
     }
@@ -74,12 +74,12 @@ export class Reflector<T extends KubeObject> {
     this.#stopped.abort();
   }
 
-  async #step(signal: AbortSignal): Promise<void> {
+  async #listAndWatch(signal: AbortSignal): Promise<void> {
     const { client, kind, selection, sink } = this.#options;
     if (this.#resourceVersion === undefined) {
       const list = await client.list(kind, selection, { signal });
-      sink.listed(list, isOlder(list.resourceVersion, this.#seenVersion));
-      this.#goTo(list.resourceVersion);
+      sink.onList(list, isOlder(list.resourceVersion, this.#latestVersion));
+      this.#advanceTo(list.resourceVersion);
     }
     if (this.#resourceVersion !== undefined) await this.#watch(this.#resourceVersion, signal);
   }
@@ -88,42 +88,42 @@ export class Reflector<T extends KubeObject> {
     const { client, kind, selection, clock, random, sink } = this.#options;
     const startMs = clock.monotonicMs();
     const timeoutSeconds = Math.round(WATCH_SECONDS_MIN + random() * (WATCH_SECONDS_MAX - WATCH_SECONDS_MIN));
-    const start = { ...selection, resourceVersion, timeoutSeconds, silenceMs: SILENCE_MS };
+    const watchOptions = { ...selection, resourceVersion, timeoutSeconds, idleTimeoutMs: IDLE_TIMEOUT_MS };
     let events = 0;
     try {
-      for await (const event of client.watch(kind, start, signal)) {
+      for await (const event of client.watch(kind, watchOptions, signal)) {
         if (signal.aborted) return;
         events++;
         if (event.type === "BOOKMARK") {
-          this.#goTo(event.resourceVersion);
+          this.#advanceTo(event.resourceVersion);
         } else {
-          sink.seen(event);
-          this.#goTo(event.object.metadata.resourceVersion);
+          sink.onEvent(event);
+          this.#advanceTo(event.object.metadata.resourceVersion);
         }
       }
     } finally {
-      if (events > 0 || clock.monotonicMs() - startMs >= GOOD_WATCH_MS) this.#failures = 0;
+      if (events > 0 || clock.monotonicMs() - startMs >= HEALTHY_WATCH_MS) this.#failures = 0;
     }
     // A server that ends watches as soon as they begin must not be asked in a loop.
-    if (events === 0 && clock.monotonicMs() - startMs < GOOD_WATCH_MS) this.#failures++;
+    if (events === 0 && clock.monotonicMs() - startMs < HEALTHY_WATCH_MS) this.#failures++;
   }
 
-  #goTo(resourceVersion: string | undefined): void {
+  #advanceTo(resourceVersion: string | undefined): void {
     this.#resourceVersion = resourceVersion;
-    this.#seenVersion = resourceVersion;
+    this.#latestVersion = resourceVersion;
   }
 
-  #failed(error: KubeError): void {
+  #handleFailure(error: KubeError): void {
     const { onProblem, kind } = this.#options;
     // Silence took its time: no further wait. But it may be that the server was set back and waits itself, for the version
     // that we have named (kube-apiserver opens such a watch and says nothing): only a list tells.
-    const isSilence = isFault(error, "Timeout") && error.status === undefined;
-    if (!isSilence) this.#failures++;
+    const isIdleTimeout = isFault(error, "Timeout") && error.status === undefined;
+    if (!isIdleTimeout) this.#failures++;
     const isDown = error.fault.kind === "Unavailable" && !error.fault.isSent;
-    const isHopeless = this.#failures >= WATCH_FAILURES_MAX && !isDown;
-    if (isSilence || isHopeless || isFault(error, "Gone")) this.#resourceVersion = undefined;
-    const missing = isFault(error, "NotFound") ? `: is the ${kind.kind} CRD installed?` : "";
-    onProblem(`failed to watch ${kind.plural}${missing}`, error);
+    const hasFailedTooOften = this.#failures >= WATCH_FAILURES_MAX && !isDown;
+    if (isIdleTimeout || hasFailedTooOften || isFault(error, "Gone")) this.#resourceVersion = undefined;
+    const hint = isFault(error, "NotFound") ? `: is the ${kind.kind} CRD installed?` : "";
+    onProblem(`failed to watch ${kind.plural}${hint}`, error);
   }
 
   #delayMs(): number {

@@ -1,8 +1,8 @@
 import { quantityValue } from "../types/quantity.ts";
-import { BRIEFLY } from "./api-call.ts";
+import { SHORT_CALL_LIMITS } from "./api-call.ts";
 import type { KubeClient } from "./kube-client.ts";
 import { isFault, KubeError } from "./kube-error.ts";
-import type { WantedObject } from "./kube-object.ts";
+import type { DesiredKubeObject } from "./kube-object.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
 /** The error of Kubernetes' ResourceQuota admission plugin. It lists only the resources that are exceeded. */
@@ -23,16 +23,16 @@ export type QuotaUsage = (resource: string) => number;
 export async function replacementRefusal(
   client: KubeClient,
   kind: ResourceKind,
-  replacement: WantedObject,
+  replacement: DesiredKubeObject,
   freed: QuotaUsage,
 ): Promise<string | undefined> {
   try {
-    await client.dryRunCreate(kind, replacement, BRIEFLY);
+    await client.dryRunCreate(kind, replacement, SHORT_CALL_LIMITS);
     return undefined;
   } catch (error) {
     // The API server looks at the name only after validation and admission.
     if (isFault(error, "AlreadyExists")) return undefined;
-    if (provesNothing(error)) return undefined;
+    if (isInconclusive(error)) return undefined;
     if (isFault(error, "Forbidden")) return fitsQuota(error.message, freed) ? undefined : error.message;
     // An admission webhook that is down causes a server error, and would do so for the real object too.
     const isServerError = error instanceof KubeError && (error.status ?? 0) >= 500;
@@ -41,7 +41,7 @@ export async function replacementRefusal(
   }
 }
 
-function provesNothing(error: unknown): boolean {
+function isInconclusive(error: unknown): boolean {
   // Without a status, it is the operator's own timeout. Slow webhooks may still admit the object after that.
   if (isFault(error, "Timeout")) return error.status === undefined;
   if (isFault(error, "Forbidden")) return NOT_AUTHORIZED.test(error.message);
@@ -50,7 +50,7 @@ function provesNothing(error: unknown): boolean {
 
 /** Whether the error is about a quota that is exceeded only because the old object still counts against it. */
 function fitsQuota(message: string, freed: QuotaUsage): boolean {
-  const [requested, used, limited] = (EXCEEDED_QUOTA.exec(message) ?? []).slice(1).map(amounts);
+  const [requested, used, limited] = (EXCEEDED_QUOTA.exec(message) ?? []).slice(1).map(parseAmounts);
   if (!requested || !used || !limited) return false;
   return [...requested].every(([resource, amount]) => {
     const after = (used.get(resource) ?? 0) - freed(resource) + amount;
@@ -59,7 +59,7 @@ function fitsQuota(message: string, freed: QuotaUsage): boolean {
 }
 
 /** Parses `limits.memory=512Mi,pods=1`. */
-function amounts(list: string): ReadonlyMap<string, number> {
+function parseAmounts(list: string): ReadonlyMap<string, number> {
   const pairs = list.split(",").map((pair) => pair.split("="));
   return new Map(pairs.map(([resource = "", amount = ""]) => [resource, quantityValue(amount) ?? 0]));
 }

@@ -13,7 +13,7 @@ export interface ResourceKind<T extends KubeObject = KubeObject> {
 }
 
 /** Which objects of a kind a path names: all, those of a namespace, one, or a part of one. */
-export interface ResourcePlace {
+export interface ResourceTarget {
   readonly namespace?: string;
   readonly name?: string;
   readonly subresource?: string;
@@ -29,7 +29,7 @@ export function namespacedKind<T extends KubeObject>(
 }
 
 /** The path of objects of a kind below the API server's address. */
-export function resourcePath(kind: ResourceKind, { namespace, name, subresource }: ResourcePlace): string {
+export function resourcePath(kind: ResourceKind, { namespace, name, subresource }: ResourceTarget): string {
   if (kind.isNamespaced && name !== undefined && !namespace) {
     throw new Error(`${kind.kind} ${name}: this kind is namespaced, but no namespace was given`);
   }

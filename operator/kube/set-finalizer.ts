@@ -1,4 +1,4 @@
-import type { ObjectMemory } from "./applier.ts";
+import type { WriteThroughCache } from "./applier.ts";
 import { isFault } from "./kube-error.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { KubeObject } from "./kube-object.ts";
@@ -12,22 +12,22 @@ export async function setFinalizer<T extends KubeObject>(
   client: KubeClient,
   kind: ResourceKind<T>,
   live: T,
-  finalizer: { readonly name: string; readonly isWanted: boolean },
-  memory: ObjectMemory<T>,
+  finalizer: { readonly name: string; readonly isDesired: boolean },
+  cache: WriteThroughCache<T>,
 ): Promise<T> {
   const { name, namespace = "", resourceVersion, finalizers = [] } = live.metadata;
-  if (finalizers.includes(finalizer.name) === finalizer.isWanted) return live;
-  const others = finalizers.filter((known) => known !== finalizer.name);
-  const wanted = finalizer.isWanted ? [...others, finalizer.name] : others;
-  const body = { metadata: { resourceVersion, finalizers: wanted } };
+  if (finalizers.includes(finalizer.name) === finalizer.isDesired) return live;
+  const others = finalizers.filter((existing) => existing !== finalizer.name);
+  const desired = finalizer.isDesired ? [...others, finalizer.name] : others;
+  const body = { metadata: { resourceVersion, finalizers: desired } };
   try {
     const object = await client.mergePatch(kind, { namespace, name }, body);
     // The watch may report the deletion before this response arrives, and nothing would remove the object again.
-    const isGone = live.metadata.deletionTimestamp !== undefined && wanted.length === 0;
-    if (!isGone) memory.remember(object);
+    const isGone = live.metadata.deletionTimestamp !== undefined && desired.length === 0;
+    if (!isGone) cache.remember(object);
     return object;
   } catch (error) {
-    if (finalizer.isWanted || !isFault(error, "NotFound")) throw error;
+    if (finalizer.isDesired || !isFault(error, "NotFound")) throw error;
     return live;
   }
 }

@@ -12,8 +12,8 @@ export interface StatusBody {
 }
 
 /** What an answer that is no success means for the caller. */
-export function faultOf(status: number, body: StatusBody, retryAfterHeader: string | undefined): KubeFault {
-  const retryAfter = retryAfterOf(body, retryAfterHeader);
+export function statusFault(status: number, body: StatusBody, retryAfterHeader: string | undefined): KubeFault {
+  const retryAfter = parseRetryAfter(body, retryAfterHeader);
   if (isTooNewVersion(body)) return { kind: "Gone" };
   switch (status) {
     case 401:
@@ -38,7 +38,7 @@ export function faultOf(status: number, body: StatusBody, retryAfterHeader: stri
 }
 
 /** What the server says, with the fields that it refuses; in plain words where it says nothing. */
-export function faultText(status: number, body: StatusBody): string {
+export function statusMessage(status: number, body: StatusBody): string {
   return body.message ?? `the API server returned HTTP status ${String(status)} without a message`;
 }
 
@@ -47,7 +47,7 @@ function isTooNewVersion({ details }: StatusBody): boolean {
   return details?.causes?.some(({ reason }) => reason === "ResourceVersionTooLarge") ?? false;
 }
 
-function retryAfterOf(body: StatusBody, header: string | undefined): { readonly retryAfterMs?: number } {
+function parseRetryAfter(body: StatusBody, header: string | undefined): { readonly retryAfterMs?: number } {
   const seconds = body.details?.retryAfterSeconds ?? (header === undefined ? Number.NaN : Number(header));
   return Number.isFinite(seconds) && seconds > 0 ? { retryAfterMs: seconds * 1000 } : {};
 }

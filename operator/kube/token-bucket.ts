@@ -8,32 +8,32 @@ export interface TokenBucketLimits {
 export class TokenBucket {
   readonly #limits: TokenBucketLimits;
   #tokens: number;
-  #atMs: number;
+  #refilledMs: number;
 
   constructor(limits: TokenBucketLimits, nowMs: number) {
     this.#limits = limits;
     this.#tokens = limits.burst;
-    this.#atMs = nowMs;
+    this.#refilledMs = nowMs;
   }
 
   /** Takes one, now or on credit: how long to wait for it. */
   reserve(nowMs: number): number {
-    this.#fill(nowMs);
+    this.#refill(nowMs);
     this.#tokens--;
     return this.#tokens >= 0 ? 0 : (-this.#tokens / this.#limits.perSecond) * 1000;
   }
 
   /** Takes one if there is one. */
   tryTake(nowMs: number): boolean {
-    this.#fill(nowMs);
+    this.#refill(nowMs);
     if (this.#tokens < 1) return false;
     this.#tokens--;
     return true;
   }
 
-  #fill(nowMs: number): void {
-    const gained = (Math.max(0, nowMs - this.#atMs) / 1000) * this.#limits.perSecond;
+  #refill(nowMs: number): void {
+    const gained = (Math.max(0, nowMs - this.#refilledMs) / 1000) * this.#limits.perSecond;
     this.#tokens = Math.min(this.#limits.burst, this.#tokens + gained);
-    this.#atMs = nowMs;
+    this.#refilledMs = nowMs;
   }
 }

@@ -37,7 +37,7 @@ export interface WorkQueueOptions {
   /** Called for each failure, with the number of consecutive failures and the delay before the retry. */
   readonly onError: (key: string, error: unknown, failures: number, retryMs: number) => void;
   /** Returns the retry delay that an error itself asks for. The queue waits at least that long. */
-  readonly retryAfterOf?: (error: unknown) => number | undefined;
+  readonly retryAfterDelayMs?: (error: unknown) => number | undefined;
   readonly observer?: QueueObserver;
 }
 
@@ -52,7 +52,7 @@ export class WorkQueue {
   readonly #options: WorkQueueOptions;
   readonly #retries: TokenBucket;
   readonly #waiting = new Map<string, { readonly sinceMs: number }>();
-  readonly #running = new Map<string, { isWantedAgain: boolean }>();
+  readonly #running = new Map<string, { isDirty: boolean }>();
   readonly #delayed = new Map<string, { readonly dueMs: number; readonly timer: Timer }>();
   readonly #failures = new Map<string, number>();
   readonly #abort = new AbortController();
@@ -69,7 +69,7 @@ export class WorkQueue {
     if (this.#state === "stopped") return;
     const running = this.#running.get(key);
     if (running) {
-      running.isWantedAgain = true;
+      running.isDirty = true;
     } else if (!this.#waiting.has(key) && this.#waiting.size < KEYS_MAX) {
       this.#waiting.set(key, { sinceMs: this.#options.clock.monotonicMs() });
       this.#options.observer?.added();
@@ -81,10 +81,10 @@ export class WorkQueue {
   addAfter(key: string, delayMs: number): void {
     if (this.#state === "stopped") return;
     const dueMs = this.#options.clock.monotonicMs() + delayMs;
-    const known = this.#delayed.get(key);
-    if (known && known.dueMs <= dueMs) return;
-    known?.timer.cancel();
-    if (!known && this.#delayed.size >= KEYS_MAX) return;
+    const existing = this.#delayed.get(key);
+    if (existing && existing.dueMs <= dueMs) return;
+    existing?.timer.cancel();
+    if (!existing && this.#delayed.size >= KEYS_MAX) return;
     const timer = this.#options.clock.after(delayMs, () => {
       this.#delayed.delete(key);
       this.add(key);
@@ -121,7 +121,7 @@ export class WorkQueue {
       if (this.#state !== "started" || this.#running.size >= this.#options.concurrency) break;
       this.#waiting.delete(key);
       this.#options.observer?.started(this.#options.clock.monotonicMs() - sinceMs);
-      this.#running.set(key, { isWantedAgain: false });
+      this.#running.set(key, { isDirty: false });
       void this.#handle(key);
     }
     this.#options.observer?.depth(this.#waiting.size);
@@ -139,27 +139,27 @@ export class WorkQueue {
       if (result?.requeueAfterMs !== undefined) this.addAfter(key, result.requeueAfterMs);
     } catch (error) {
       finished("error");
-      this.#failed(key, error);
+      this.#scheduleRetry(key, error);
     }
-    this.#done(key);
+    this.#finish(key);
   }
 
-  #failed(key: string, error: unknown): void {
+  #scheduleRetry(key: string, error: unknown): void {
     if (this.#state === "stopped") return;
-    const { clock, random, onError, retryAfterOf, observer } = this.#options;
+    const { clock, random, onError, retryAfterDelayMs, observer } = this.#options;
     const failures = (this.#failures.get(key) ?? 0) + 1;
     this.#failures.set(key, failures);
     const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** (failures - 1)) * (0.75 + random() / 4);
-    const retryMs = Math.max(backoffMs, this.#retries.reserve(clock.monotonicMs()), retryAfterOf?.(error) ?? 0);
+    const retryMs = Math.max(backoffMs, this.#retries.reserve(clock.monotonicMs()), retryAfterDelayMs?.(error) ?? 0);
     observer?.retried();
     onError(key, error, failures, retryMs);
     this.addAfter(key, retryMs);
   }
 
-  #done(key: string): void {
-    const isWantedAgain = this.#running.get(key)?.isWantedAgain ?? false;
+  #finish(key: string): void {
+    const isDirty = this.#running.get(key)?.isDirty ?? false;
     this.#running.delete(key);
-    if (isWantedAgain) this.add(key);
+    if (isDirty) this.add(key);
     this.#pump();
     if (this.#state === "stopped" && this.#running.size === 0) this.#idle.resolve();
   }

@@ -3,8 +3,8 @@ import type { LabelledValue, Registry } from "./registry.ts";
 /** What is exported about one cluster; what is undefined has no series. */
 export interface ClusterSample {
   /** Unix time of the look that all this comes from. */
-  readonly lookedAtSeconds?: number;
-  readonly wantedMembers?: number;
+  readonly observedAtSeconds?: number;
+  readonly desiredMembers?: number;
   readonly readyMembers?: number;
   readonly voters?: number;
   readonly learners?: number;
@@ -48,52 +48,56 @@ const CONDITION_VALUES = { True: 1, False: 0, Unknown: -1 } as const;
 /** The clusters' own gauges, `kvorum_cluster_*`: set at each look at a cluster, gone when it is forgotten. */
 export class ClusterMetrics {
   readonly #clusters = new Map<string, LabelledSample>();
-  #external: () => readonly LabelledSample[] = () => [];
+  #externalSamples: () => readonly LabelledSample[] = () => [];
   /** The samples of the current scrape, which all gauges share. */
   #scraped: readonly LabelledSample[] = [];
 
   constructor(registry: Registry) {
     registry.beforeScrape(() => {
-      this.#scraped = [...this.#clusters.values(), ...this.#external()];
+      this.#scraped = [...this.#clusters.values(), ...this.#externalSamples()];
     });
-    const cluster = ["namespace", "cluster"];
-    const each = (name: string, help: string, read: (sample: ClusterSample) => number | undefined): void =>
-      registry.gaugeOf(name, help, () => this.#valuesOf(read), cluster);
-    each(
+    const clusterLabels = ["namespace", "cluster"];
+    const addClusterGauge = (name: string, help: string, read: (sample: ClusterSample) => number | undefined): void =>
+      registry.gaugeOf(name, help, () => this.#collectValues(read), clusterLabels);
+    addClusterGauge(
       "kvorum_cluster_last_look_timestamp_seconds",
       "Unix time at which the operator last observed the cluster. The cluster's other series date from that time.",
-      (sample) => sample.lookedAtSeconds,
+      (sample) => sample.observedAtSeconds,
     );
-    each("kvorum_cluster_wanted_members", "Desired number of members.", (sample) => sample.wantedMembers);
-    each("kvorum_cluster_ready_members", "Number of members whose pod is ready.", (sample) => sample.readyMembers);
-    each("kvorum_cluster_voters", "Number of voting members.", (sample) => sample.voters);
-    each("kvorum_cluster_learners", "Number of learners.", (sample) => sample.learners);
-    each(
+    addClusterGauge("kvorum_cluster_wanted_members", "Desired number of members.", (sample) => sample.desiredMembers);
+    addClusterGauge(
+      "kvorum_cluster_ready_members",
+      "Number of members whose pod is ready.",
+      (sample) => sample.readyMembers,
+    );
+    addClusterGauge("kvorum_cluster_voters", "Number of voting members.", (sample) => sample.voters);
+    addClusterGauge("kvorum_cluster_learners", "Number of learners.", (sample) => sample.learners);
+    addClusterGauge(
       "kvorum_cluster_last_backup_timestamp_seconds",
       "Unix time of the latest verified backup.",
       (sample) => sample.lastBackupSeconds,
     );
-    each(
+    addClusterGauge(
       "kvorum_cluster_backup_schedule_created_timestamp_seconds",
       "Unix time at which the cluster's oldest EtcdBackupSchedule was created.",
       (sample) => sample.scheduleCreatedSeconds,
     );
-    each(
+    addClusterGauge(
       "kvorum_cluster_archive_lag_seconds",
       "For how long the cluster may have had writes that are not in its archive.",
       (sample) => sample.archiveLagSeconds,
     );
-    each(
+    addClusterGauge(
       "kvorum_cluster_restorable",
       "The condition Restorable of the cluster's schedules: 1 for True, 0 for False and -1 for Unknown.",
       ({ restorable }) => restorable && CONDITION_VALUES[restorable],
     );
-    each(
+    addClusterGauge(
       "kvorum_cluster_last_rehearsal_timestamp_seconds",
       "Unix time of the last rehearsal that passed.",
       (sample) => sample.lastRehearsalSeconds,
     );
-    each(
+    addClusterGauge(
       "kvorum_cluster_certificate_expiry_timestamp_seconds",
       "Unix time at which the first of the cluster's certificates expires unless it is renewed.",
       (sample) => sample.certificateExpirySeconds,
@@ -101,31 +105,33 @@ export class ClusterMetrics {
     registry.gaugeOf(
       "kvorum_cluster_condition",
       "Status of the cluster's conditions: 1 is True, 0 is False, -1 is Unknown.",
-      () => this.#seriesOf(({ conditions }) => conditionSeries(conditions)),
-      [...cluster, "type"],
+      () => this.#collectSeries(({ conditions }) => conditionSeries(conditions)),
+      [...clusterLabels, "type"],
     );
     registry.gaugeOf(
       "kvorum_cluster_condition_reason",
       "1 for the current reason of each of the cluster's conditions.",
-      () => this.#seriesOf(({ conditions }) => reasonSeries(conditions)),
-      [...cluster, "type", "reason"],
+      () => this.#collectSeries(({ conditions }) => reasonSeries(conditions)),
+      [...clusterLabels, "type", "reason"],
     );
-    this.#addMemberGauges(registry, [...cluster, "member"]);
+    this.#addMemberGauges(registry, [...clusterLabels, "member"]);
   }
 
-  #addMemberGauges(registry: Registry, member: readonly string[]): void {
-    const eachMember = (name: string, help: string, read: (sample: MemberSample) => number | undefined): void =>
-      registry.gaugeOf(name, help, () => this.#seriesOf(({ members }) => memberSeries(members, read)), member);
-    eachMember("kvorum_cluster_member_leader", "1 if the member is the leader.", ({ isLeader }) => Number(isLeader));
-    eachMember("kvorum_cluster_member_healthy", "1 if the member serves a linearizable read.", ({ isHealthy }) =>
+  #addMemberGauges(registry: Registry, labelNames: readonly string[]): void {
+    const addMemberGauge = (name: string, help: string, read: (sample: MemberSample) => number | undefined): void =>
+      registry.gaugeOf(name, help, () => this.#collectSeries(({ members }) => memberSeries(members, read)), labelNames);
+    addMemberGauge("kvorum_cluster_member_leader", "1 if the member is the leader.", ({ isLeader }) =>
+      Number(isLeader),
+    );
+    addMemberGauge("kvorum_cluster_member_healthy", "1 if the member serves a linearizable read.", ({ isHealthy }) =>
       Number(isHealthy),
     );
-    eachMember(
+    addMemberGauge(
       "kvorum_cluster_member_db_size_bytes",
       "Size of the member's database in bytes.",
       ({ dbSizeBytes }) => dbSizeBytes,
     );
-    eachMember(
+    addMemberGauge(
       "kvorum_cluster_member_db_size_in_use_bytes",
       "Size of the member's database that is in use, in bytes.",
       ({ dbSizeInUseBytes }) => dbSizeInUseBytes,
@@ -139,7 +145,7 @@ export class ClusterMetrics {
 
   /** Sets the source of the samples of etcd clusters that the operator only backs up. Each scrape reads it. */
   setExternal(samples: () => readonly LabelledSample[]): void {
-    this.#external = samples;
+    this.#externalSamples = samples;
   }
 
   /** The cluster is no more. */
@@ -147,14 +153,14 @@ export class ClusterMetrics {
     this.#clusters.delete(`${namespace}/${name}`);
   }
 
-  #valuesOf(read: (sample: ClusterSample) => number | undefined): readonly LabelledValue[] {
-    return this.#seriesOf((sample) => {
+  #collectValues(read: (sample: ClusterSample) => number | undefined): readonly LabelledValue[] {
+    return this.#collectSeries((sample) => {
       const value = read(sample);
       return value === undefined ? [] : [{ labels: {}, value }];
     });
   }
 
-  #seriesOf(read: (sample: ClusterSample) => readonly LabelledValue[]): readonly LabelledValue[] {
+  #collectSeries(read: (sample: ClusterSample) => readonly LabelledValue[]): readonly LabelledValue[] {
     return this.#scraped.flatMap(({ labels, sample }) =>
       read(sample).map((series) => ({ labels: { ...labels, ...series.labels }, value: series.value })),
     );

@@ -20,9 +20,9 @@ export interface HealthServerOptions {
   readonly healthAddress: ListenAddress | undefined;
   readonly registry: Registry;
   /** Why the process should be killed: `/healthz`. */
-  readonly live: readonly HealthCheck[];
+  readonly livenessChecks: readonly HealthCheck[];
   /** Why the process should not be counted on yet: `/readyz`. */
-  readonly ready: readonly HealthCheck[];
+  readonly readinessChecks: readonly HealthCheck[];
 }
 
 /** An address that cannot be listened at: a message for who set it. */
@@ -44,11 +44,11 @@ export class HealthServer {
 
   /** Listens; the addresses taken, those for metrics first. */
   async start(): Promise<readonly AddressInfo[]> {
-    const { metricsAddress, healthAddress, registry, live, ready } = this.#options;
+    const { metricsAddress, healthAddress, registry, livenessChecks, readinessChecks } = this.#options;
     const metrics: Routes = { "/metrics": (response) => void scrape(registry, response) };
     const health: Routes = {
-      "/healthz": (response) => answer(live, response),
-      "/readyz": (response) => answer(ready, response),
+      "/healthz": (response) => respondWithChecks(livenessChecks, response),
+      "/readyz": (response) => respondWithChecks(readinessChecks, response),
     };
     const isShared = sameAddress(metricsAddress, healthAddress);
     if (metricsAddress)
@@ -82,15 +82,15 @@ export class HealthServer {
 
 function route(routes: Routes, request: IncomingMessage, response: ServerResponse): void {
   const path = (request.url ?? "/").split("?")[0] ?? "/";
-  const found = Object.hasOwn(routes, path) ? routes[path] : undefined;
-  if (!found) {
+  const handler = Object.hasOwn(routes, path) ? routes[path] : undefined;
+  if (!handler) {
     response
       .writeHead(404, { "Content-Type": "text/plain" })
       .end(`not found; available paths: ${Object.keys(routes).join(", ")}\n`);
   } else if (request.method !== "GET" && request.method !== "HEAD") {
     response.writeHead(405, { Allow: "GET, HEAD" }).end();
   } else {
-    found(response);
+    handler(response);
   }
 }
 
@@ -100,14 +100,14 @@ async function scrape(registry: Registry, response: ServerResponse): Promise<voi
 }
 
 /** The form of Kubernetes' own components: a line for each check. */
-function answer(checks: readonly HealthCheck[], response: ServerResponse): void {
+function respondWithChecks(checks: readonly HealthCheck[], response: ServerResponse): void {
   const results = checks.map(({ name, check }) => ({ name, problem: check() }));
-  const isGood = results.every(({ problem }) => problem === undefined);
+  const isHealthy = results.every(({ problem }) => problem === undefined);
   const lines = results.map(({ name, problem }) =>
     problem === undefined ? `[+]${name} ok` : `[-]${name}: ${problem}`,
   );
-  const text = `${[...lines, isGood ? "ok" : "failed"].join("\n")}\n`;
-  response.writeHead(isGood ? 200 : 503, { "Content-Type": "text/plain; charset=utf-8" }).end(text);
+  const text = `${[...lines, isHealthy ? "ok" : "failed"].join("\n")}\n`;
+  response.writeHead(isHealthy ? 200 : 503, { "Content-Type": "text/plain; charset=utf-8" }).end(text);
 }
 
 function sameAddress(left: ListenAddress | undefined, right: ListenAddress | undefined): boolean {

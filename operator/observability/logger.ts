@@ -28,7 +28,7 @@ export interface LoggerOptions {
 
 /** A logger. An `error` field may be an Error: its message, its causes and, from level debug on, its stack are written. */
 export function operatorLogger({ level, format, destination }: LoggerOptions): Logger {
-  const lines = format === "json" ? destination : { write: (line: string) => destination.write(humanLine(line)) };
+  const output = format === "json" ? destination : { write: (line: string) => destination.write(formatTextLine(line)) };
   const logger = pino(
     {
       level,
@@ -38,7 +38,7 @@ export function operatorLogger({ level, format, destination }: LoggerOptions): L
       formatters: { level: (label) => ({ level: label }) },
       serializers: { error: (error: unknown) => errorText(error, level === "debug") },
     },
-    lines,
+    output,
   );
   return wrap(logger);
 }
@@ -62,11 +62,11 @@ function wrap(logger: Pino): Logger {
 }
 
 /** `12:30:01.123 warn  message  key=value`. */
-function humanLine(line: string): string {
+function formatTextLine(line: string): string {
   const { level, ts, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
-  const texts = Object.entries(fields).map(
+  const pairs = Object.entries(fields).map(
     ([name, value]) => `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`,
   );
   const time = String(ts).slice(11, 23);
-  return [time, String(level).padEnd(5), [String(msg), ...texts].join("  ")].join(" ") + "\n";
+  return [time, String(level).padEnd(5), [String(msg), ...pairs].join("  ")].join(" ") + "\n";
 }

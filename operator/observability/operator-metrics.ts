@@ -1,9 +1,9 @@
 import type { CounterMetric, GaugeMetric, HistogramMetric, Registry } from "./registry.ts";
 
-const SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
+const DURATION_BUCKETS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 
 /** A call to the API server that is over. */
-export interface ApiCallSeen {
+export interface CompletedApiCall {
   readonly verb: string;
   readonly resource: string;
   readonly code: string;
@@ -27,10 +27,10 @@ export class OperatorMetrics {
   readonly #depth: GaugeMetric;
   readonly #adds: CounterMetric;
   readonly #retries: CounterMetric;
-  readonly #waits: HistogramMetric;
+  readonly #queueWaitSeconds: HistogramMetric;
   readonly #reconciles: CounterMetric;
   readonly #errors: CounterMetric;
-  readonly #seconds: HistogramMetric;
+  readonly #reconcileSeconds: HistogramMetric;
   readonly #watchProblems: CounterMetric;
 
   constructor(registry: Registry) {
@@ -42,7 +42,7 @@ export class OperatorMetrics {
     this.#callSeconds = registry.histogram(
       "kvorum_operator_api_call_duration_seconds",
       "Duration of requests to the Kubernetes API server. For a watch, the time until it was established.",
-      SECONDS,
+      DURATION_BUCKETS_SECONDS,
       ["verb", "resource"],
     );
     this.#leader = registry.gauge("kvorum_operator_leader", "1 if this operator is the leader.");
@@ -51,10 +51,10 @@ export class OperatorMetrics {
     this.#depth = registry.gauge("workqueue_depth", "Number of keys in the work queue.", queue);
     this.#adds = registry.counter("workqueue_adds_total", "Number of keys added to the work queue.", queue);
     this.#retries = registry.counter("workqueue_retries_total", "Number of keys requeued after a failure.", queue);
-    this.#waits = registry.histogram(
+    this.#queueWaitSeconds = registry.histogram(
       "workqueue_queue_duration_seconds",
       "Time that keys spent in the work queue.",
-      SECONDS,
+      DURATION_BUCKETS_SECONDS,
       queue,
     );
     const controller = ["controller"];
@@ -68,10 +68,10 @@ export class OperatorMetrics {
       "Number of failed reconciles.",
       controller,
     );
-    this.#seconds = registry.histogram(
+    this.#reconcileSeconds = registry.histogram(
       "kvorum_operator_reconcile_duration_seconds",
       "Duration of reconciles.",
-      SECONDS,
+      DURATION_BUCKETS_SECONDS,
       controller,
     );
     this.#watchProblems = registry.counter(
@@ -82,18 +82,18 @@ export class OperatorMetrics {
   }
 
   /** A call is over. */
-  apiCall({ verb, resource, code, durationMs }: ApiCallSeen): void {
+  recordApiCall({ verb, resource, code, durationMs }: CompletedApiCall): void {
     this.#calls.add(1, { verb, resource, code });
     this.#callSeconds.observe(durationMs / 1000, { verb, resource });
   }
 
   /** A list or watch has to be begun again. */
-  watchProblem(resource: string): void {
+  recordWatchProblem(resource: string): void {
     this.#watchProblems.add(1, { resource });
   }
 
   /** Whether this operator is the one that acts. */
-  leading(isLeader: boolean): void {
+  setLeader(isLeader: boolean): void {
     this.#leader.set(isLeader ? 1 : 0);
   }
 
@@ -106,11 +106,11 @@ export class OperatorMetrics {
     return {
       added: () => this.#adds.add(1, queue),
       depth: (keys) => this.#depth.set(keys, queue),
-      started: (waitedMs) => this.#waits.observe(waitedMs / 1000, queue),
+      started: (waitedMs) => this.#queueWaitSeconds.observe(waitedMs / 1000, queue),
       finished: (workedMs, result) => {
         this.#reconciles.add(1, { controller: name, result });
         if (result === "error") this.#errors.add(1, controller);
-        this.#seconds.observe(workedMs / 1000, controller);
+        this.#reconcileSeconds.observe(workedMs / 1000, controller);
       },
       retried: () => this.#retries.add(1, queue),
     };

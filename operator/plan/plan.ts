@@ -1,17 +1,17 @@
 import { adopt, adoptObjects } from "./cluster/lifecycle/adopt.ts";
-import { authenticationOff, authenticationOn } from "./cluster/authentication.ts";
+import { planDisableAuth, planEnableAuth } from "./cluster/authentication.ts";
 import { bootstrap } from "./cluster/lifecycle/bootstrap.ts";
 import { clusterIdentity } from "./cluster/membership/cluster-identity.ts";
 import type { Decision } from "./cluster/decision.ts";
 import { deletion } from "./cluster/lifecycle/deletion.ts";
 import { hibernation } from "./cluster/lifecycle/hibernation.ts";
 import { changeMembership } from "./cluster/membership/change-membership.ts";
-import { addFinalizer, objectsFirst } from "./cluster/objects.ts";
+import { addFinalizer, applyObjectsFirst } from "./cluster/objects.ts";
 import type { Observation } from "./cluster/observation.ts";
 import { pause } from "./cluster/lifecycle/pause.ts";
-import { type Quorate, hasQuorum } from "./cluster/quorum.ts";
+import { type QuorateObservation, hasQuorum } from "./cluster/quorum.ts";
 import { quorumLost } from "./cluster/membership/quorum-lost.ts";
-import { orWait } from "./cluster/refusal-backoff.ts";
+import { waitIfBackingOff } from "./cluster/refusal-backoff.ts";
 import { recover } from "./cluster/lifecycle/recover.ts";
 import { replaceData } from "./cluster/lifecycle/replace-data.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
@@ -39,17 +39,17 @@ export function plan(observation: Observation): Decision {
     pause(observation) ??
     addFinalizer(observation) ??
     adoptObjects(observation) ??
-    objectsFirst(observation, course(observation));
-  return orWait(observation, decision);
+    applyObjectsFirst(observation, planPodsAndMembers(observation));
+  return waitIfBackingOff(observation, decision);
 }
 
 /** Chooses the next step for the cluster's pods and members. A takeover, a restore in place or a recovery takes precedence. */
-function course(observation: Observation): Decision {
+function planPodsAndMembers(observation: Observation): Decision {
   return (
     adoptPods(observation) ??
     takeOver(observation) ??
-    unlessSeedRefused(observation, replaceData(observation, life)) ??
-    recover(observation, life(observation))
+    unlessSeedRefused(observation, replaceData(observation, planLifecycle)) ??
+    recover(observation, planLifecycle(observation))
   );
 }
 
@@ -60,7 +60,7 @@ function unlessSeedRefused(observation: Observation, decision: Decision | undefi
 }
 
 /** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */
-function life(observation: Observation): Decision {
+function planLifecycle(observation: Observation): Decision {
   return (
     clusterIdentity(observation) ??
     adopt(observation) ??
@@ -75,19 +75,19 @@ function life(observation: Observation): Decision {
  * only then apply the desired size, volumes and pod template. Volumes come before the template, because a pod with a new
  * node selector may be unable to reach its old volume.
  */
-function planWithQuorum(observation: Quorate): Decision {
+function planWithQuorum(observation: QuorateObservation): Decision {
   return (
     changeMembership(observation) ??
     renewVolumes(observation) ??
-    authenticationOff(observation) ??
+    planDisableAuth(observation) ??
     rollout(observation) ??
-    authenticationOn(observation) ??
-    settle(observation)
+    planEnableAuth(observation) ??
+    planSteadyState(observation)
   );
 }
 
 /** A cluster matches its spec only once its volumes have their size. */
-function settle(observation: Quorate): Decision {
+function planSteadyState(observation: QuorateObservation): Decision {
   const steady = steadyState(observation);
   return steady.reason === "AsWanted" ? (awaitExpansion(observation) ?? steady) : steady;
 }

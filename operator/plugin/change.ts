@@ -1,10 +1,10 @@
 import { createInterface } from "node:readline";
 import type { Command } from "commander";
-import type { KubeObject, WantedObject } from "../kube/kube-object.ts";
+import type { KubeObject, DesiredKubeObject } from "../kube/kube-object.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
 import { parseDuration } from "./flag-values.ts";
 import { follow, reread, type Progress } from "./follow.ts";
-import { outputOption, serialized, withoutManagedFields, type OutputFormat } from "./output.ts";
+import { outputOption, serialize, withoutManagedFields, type OutputFormat } from "./output.ts";
 import { PluginError } from "./plugin-error.ts";
 import type { Session } from "./session.ts";
 
@@ -20,7 +20,7 @@ export interface ChangeFlags {
 /** Creates `object`, or with `patch` brings an existing object to that state. */
 export interface Write {
   readonly kind: ResourceKind;
-  readonly object: WantedObject & { readonly metadata: { readonly name: string } };
+  readonly object: DesiredKubeObject & { readonly metadata: { readonly name: string } };
   readonly patch?: object;
 }
 
@@ -33,7 +33,7 @@ export interface Change {
 }
 
 /** Adds the flags of `ChangeFlags` to a command. */
-export function changeCommand(command: Command): Command {
+export function addChangeFlags(command: Command): Command {
   return command
     .option("--dry-run", "print the objects and change nothing")
     .option("--no-wait", "return as soon as the objects are written")
@@ -67,19 +67,19 @@ export async function makeChange(session: Session, flags: ChangeFlags, change: C
   };
   if (flags.wait) report(await follow(session, poll, flags.timeout));
   if (!flags.output) return;
-  const found = writes.map(({ kind, object }) => session.client.get(kind, session.key(object.metadata.name)));
-  print(session, await Promise.all(found), flags.output);
+  const pendingReads = writes.map(({ kind, object }) => session.client.get(kind, session.key(object.metadata.name)));
+  print(session, await Promise.all(pendingReads), flags.output);
 }
 
 /** A name for a new object: `base`, shortened if necessary, and the time. */
-export function timedName(base: string, lengthMax: number): string {
+export function timestampedName(base: string, maxLength: number): string {
   const time = new Date().toISOString().replaceAll(/\D/g, "").slice(0, 14);
-  return `${base.slice(0, lengthMax - time.length - 1)}-${time}`;
+  return `${base.slice(0, maxLength - time.length - 1)}-${time}`;
 }
 
 function print({ streams }: Session, objects: readonly KubeObject[], format: OutputFormat): void {
   const items = objects.map(withoutManagedFields);
-  streams.stdout.write(serialized(items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items }, format));
+  streams.stdout.write(serialize(items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items }, format));
 }
 
 async function confirm({ streams }: Session): Promise<void> {

@@ -5,19 +5,23 @@ import type { Session } from "./session.ts";
 export const STORE_HELP = "the EtcdBackupStore (default: that of the cluster's schedule, or the only one)";
 
 /** The name of the store to use for a cluster: the `named` one, else that of its schedules, else the namespace's only one. */
-export async function chooseStore(session: Session, cluster: string, named: string | undefined): Promise<string> {
+export async function chooseStore(session: Session, cluster: string, requested: string | undefined): Promise<string> {
   const stores = (await session.list(backupStoreKind)).map(({ metadata }) => metadata.name);
   if (stores.length === 0)
     throw new PluginError(
       `the namespace ${session.namespace} has no EtcdBackupStore: create one as in docs/operator/backup.md`,
     );
-  const [only, ...others] = named === undefined ? await likelyStores(session, cluster, stores) : [named];
+  const [only, ...others] = requested === undefined ? await candidateStores(session, cluster, stores) : [requested];
   if (only !== undefined && others.length === 0 && stores.includes(only)) return only;
-  const cause = named === undefined ? "there are several stores" : `there is no EtcdBackupStore ${named}`;
+  const cause = requested === undefined ? "there are several stores" : `there is no EtcdBackupStore ${requested}`;
   throw new PluginError(`${cause}: set --store to one of ${stores.join(", ")}`);
 }
 
-async function likelyStores(session: Session, cluster: string, stores: readonly string[]): Promise<readonly string[]> {
+async function candidateStores(
+  session: Session,
+  cluster: string,
+  stores: readonly string[],
+): Promise<readonly string[]> {
   const schedules = (await session.list(backupScheduleKind)).filter(({ spec }) => spec.clusterRef.name === cluster);
   const scheduled = stores.filter((store) => schedules.some(({ spec }) => spec.storeRef.name === store));
   return scheduled.length > 0 ? scheduled : stores;

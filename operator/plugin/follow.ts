@@ -14,14 +14,14 @@ const POLL_MS = 1000;
 const REPEAT_MS = 30_000;
 
 /** The operator reports these only after it has finished with the members and their volumes, and they can last for ever. */
-const AFTER_OTHER_WORK: readonly string[] = [
+const LOW_PRIORITY_REASONS: readonly string[] = [
   "ExpandingVolumes",
   "ExpansionStalled",
   "RolloutBlocked",
 ] satisfies readonly ClusterReason[];
 
 /** The message for an object that has no status yet. */
-export const NOT_SEEN = "waiting for the operator, which must be running and watching this namespace";
+export const WAITING_FOR_OPERATOR = "waiting for the operator, which must be running and watching this namespace";
 
 /** The state of a change that the operator is making. */
 export interface Progress {
@@ -40,12 +40,12 @@ export async function follow(session: Session, poll: () => Promise<Progress>, ti
     });
     if (state === "Done") return message;
     if (state === "Failed") throw new PluginError(message);
-    const atMs = performance.now() - startMs;
-    if (timeoutMs > 0 && atMs >= timeoutMs)
+    const elapsedMs = performance.now() - startMs;
+    if (timeoutMs > 0 && elapsedMs >= timeoutMs)
       throw new PluginError(`timed out, and the operator continues with the change: ${message}`);
-    if (message !== shown.message || atMs - shown.atMs >= REPEAT_MS) {
-      session.note(`[${(atMs / 1000).toFixed(0)}s] ${message}`);
-      shown = { message, atMs };
+    if (message !== shown.message || elapsedMs - shown.atMs >= REPEAT_MS) {
+      session.note(`[${(elapsedMs / 1000).toFixed(0)}s] ${message}`);
+      shown = { message, atMs: elapsedMs };
     }
     await sleep(POLL_MS);
   }
@@ -66,14 +66,14 @@ export async function reread<T extends KubeObject>(
 }
 
 /** Reads a cluster again while a change runs. Throws if the operator has stopped working on it. */
-export async function rereadCluster(session: Session, before: EtcdCluster): Promise<EtcdCluster> {
-  const cluster = await reread(session, clusterKind, before);
+export async function rereadCluster(session: Session, original: EtcdCluster): Promise<EtcdCluster> {
+  const cluster = await reread(session, clusterKind, original);
   requireActive(cluster, " before the change can finish");
   return cluster;
 }
 
 /** Ends the wait for a change that is no longer requested. `cause` says what happened to the request. */
-export function withdrawn({ metadata: { name } }: EtcdCluster, cause: string): Progress {
+export function canceledProgress({ metadata: { name } }: EtcdCluster, cause: string): Progress {
   return { state: "Failed", message: `${cause}: "kubectl kvorum status ${name}" shows the cluster's state` };
 }
 
@@ -87,11 +87,13 @@ export function clusterProgress(
   result: string | undefined,
 ): Progress {
   const ready = findCondition(status?.conditions, "Ready");
-  if (!ready || status?.observedGeneration !== metadata.generation) return { state: "Running", message: NOT_SEEN };
+  if (!ready || status?.observedGeneration !== metadata.generation)
+    return { state: "Running", message: WAITING_FOR_OPERATOR };
   const { reason, message } = ready;
   if (failures.some((failure) => failure === reason)) return { state: "Failed", message: `${reason}: ${message}` };
-  const isWhole = AFTER_OTHER_WORK.includes(reason) && status?.members?.every(({ healthy }) => healthy) === true;
-  if (isWhole && result !== undefined)
+  const isOtherwiseHealthy =
+    LOW_PRIORITY_REASONS.includes(reason) && status?.members?.every(({ healthy }) => healthy) === true;
+  if (isOtherwiseHealthy && result !== undefined)
     return { state: "Done", message: `${result}; the cluster is not Ready, because of ${reason}` };
   if (ready.status !== "True") return { state: "Running", message };
   return result === undefined
@@ -100,7 +102,7 @@ export function clusterProgress(
 }
 
 /** Refuses a change that the operator would not begin. */
-export function requireActive({ metadata: { name }, spec }: EtcdCluster, when = " first"): void {
-  if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false${when}`);
-  if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up${when}`);
+export function requireActive({ metadata: { name }, spec }: EtcdCluster, adviceSuffix = " first"): void {
+  if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false${adviceSuffix}`);
+  if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up${adviceSuffix}`);
 }

@@ -11,7 +11,7 @@ export function outputOption(): Option {
 }
 
 /** Serializes a value. The YAML follows version 1.1, as kubectl reads it. */
-export function serialized(value: unknown, format: OutputFormat): string {
+export function serialize(value: unknown, format: OutputFormat): string {
   if (format === "json") return `${JSON.stringify(value, undefined, 2)}\n`;
   return stringify(value, { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 });
 }
@@ -24,14 +24,16 @@ export function withoutManagedFields<T extends KubeObject>(object: T): T {
 const width = (cell = ""): number => stripVTControlCharacters(cell).length;
 
 /** Aligns cells in columns, as kubectl does. Colours take no width. */
-export function table(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, at) => rows.reduce((most, row) => Math.max(most, width(row[at])), 0));
-  const padded = (cell: string, at: number): string => cell + " ".repeat((widths[at] ?? 0) - width(cell));
-  return rows.map((row) => `${row.map(padded).join("   ").trimEnd()}\n`).join("");
+export function formatTable(rows: readonly (readonly string[])[]): string {
+  const widths = (rows[0] ?? []).map((_, column) =>
+    rows.reduce((widest, row) => Math.max(widest, width(row[column])), 0),
+  );
+  const pad = (cell: string, column: number): string => cell + " ".repeat((widths[column] ?? 0) - width(cell));
+  return rows.map((row) => `${row.map(pad).join("   ").trimEnd()}\n`).join("");
 }
 
 /** A size such as `1.5 MiB`. */
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   return `${String(Number((bytes / 1024 ** power).toFixed(1)))} ${units[power] ?? ""}`;
@@ -45,12 +47,12 @@ export function relativeTime(time: string, nowMs: number): string {
     [3600, "h"],
     [60, "m"],
   ] as const;
-  const [size, unit] = units.find(([each]) => Math.abs(seconds) >= 2 * each) ?? [1, "s"];
+  const [size, unit] = units.find(([unitSeconds]) => Math.abs(seconds) >= 2 * unitSeconds) ?? [1, "s"];
   const span = `${String(Math.floor(Math.abs(seconds) / size))}${unit}`;
   return seconds > 0 ? `in ${span}` : `${span} ago`;
 }
 
-const escaped = (text: string, encoding: BufferEncoding): string =>
+const hexEscape = (text: string, encoding: BufferEncoding): string =>
   Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
 
 /** Clients choose the keys, so a control character must not reach the terminal. */
@@ -58,6 +60,6 @@ export function printable(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const text = buffer.toString();
   return text.includes("\uFFFD")
-    ? buffer.toString("latin1").replaceAll(/[^ -~]/g, (byte) => escaped(byte, "latin1"))
-    : text.replaceAll(/\p{C}/gu, (character) => escaped(character, "utf8"));
+    ? buffer.toString("latin1").replaceAll(/[^ -~]/g, (byte) => hexEscape(byte, "latin1"))
+    : text.replaceAll(/\p{C}/gu, (character) => hexEscape(character, "utf8"));
 }

@@ -15,7 +15,7 @@ import { addTop } from "./commands/top.ts";
 import { addUndo } from "./commands/undo.ts";
 import { collect } from "./flag-values.ts";
 import type { ConnectionFlags } from "./kubectl/kubectl-flags.ts";
-import { ChildFailed, PluginError } from "./plugin-error.ts";
+import { ChildProcessError, PluginError } from "./plugin-error.ts";
 import { requireTextArguments } from "./require-text-arguments.ts";
 import { Session, type OpenSession, type Streams } from "./session.ts";
 
@@ -55,19 +55,19 @@ export async function pluginMain(args: readonly string[], streams: Streams): Pro
   for (const add of COMMANDS) add(program, open);
   try {
     requireTextArguments(args);
-    await program.parseAsync(inCommanderForm(args), { from: "user" });
+    await program.parseAsync(normalizeArguments(args), { from: "user" });
     return 0;
   } catch (error) {
-    if (error instanceof CommanderError || error instanceof ChildFailed) return error.exitCode;
+    if (error instanceof CommanderError || error instanceof ChildProcessError) return error.exitCode;
     if (!(error instanceof PluginError || error instanceof ConnectionError || error instanceof KubeError)) throw error;
-    streams.stderr.write(`error: ${error.message}${adviceOn(error)}\n`);
+    streams.stderr.write(`error: ${error.message}${adviceFor(error)}\n`);
     return 1;
   } finally {
     session?.close();
   }
 }
 
-const SPELLINGS: ReadonlyMap<string, readonly string[]> = new Map([
+const FLAG_ALIASES: ReadonlyMap<string, readonly string[]> = new Map([
   ["--dry-run=client", ["--dry-run"]],
   ["--dry-run=none", []],
   ["--wait=false", ["--no-wait"]],
@@ -76,15 +76,15 @@ const SPELLINGS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** Translates the spellings of kubectl's flags that commander does not know. Arguments after `--` stay as they are. */
-function inCommanderForm(args: readonly string[]): readonly string[] {
+function normalizeArguments(args: readonly string[]): readonly string[] {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
-  const own = args
+  const pluginArgs = args
     .slice(0, end)
-    .flatMap((arg) => SPELLINGS.get(arg) ?? (/^-[a-z]=/.test(arg) ? [arg.slice(0, 2), arg.slice(3)] : [arg]));
-  return [...own, ...args.slice(end)];
+    .flatMap((arg) => FLAG_ALIASES.get(arg) ?? (/^-[a-z]=/.test(arg) ? [arg.slice(0, 2), arg.slice(3)] : [arg]));
+  return [...pluginArgs, ...args.slice(end)];
 }
 
-function adviceOn(error: Error): string {
+function adviceFor(error: Error): string {
   if (isFault(error, "Unavailable", "Timeout", "Unauthorized")) return ". Check --context and --kubeconfig";
   return isFault(error, "Forbidden") ? ". Ask for that permission, or check --namespace" : "";
 }

@@ -4,7 +4,7 @@ export class PluginError extends Error {
 }
 
 /** A program that the plugin ran has failed, and has printed why. The plugin exits with the same code. */
-export class ChildFailed extends Error {
+export class ChildProcessError extends Error {
   readonly exitCode: number;
 
   constructor(exitCode: number) {

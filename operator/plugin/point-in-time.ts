@@ -10,8 +10,8 @@ export interface PointInTime {
 }
 
 /** Parses `--to`: RFC 3339 with a zone, a duration before now, a revision, or `latest`. */
-export function parsePoint(given: string, nowMs: number): PointInTime {
-  const text = given.trim().toUpperCase();
+export function parsePoint(input: string, nowMs: number): PointInTime {
+  const text = input.trim().toUpperCase();
   if (text === "LATEST") return {};
   if (/^[1-9]\d{0,14}$/.test(text)) return { revision: Number(text) };
   const agoMs = durationMs(text.toLowerCase());
@@ -28,6 +28,6 @@ export function parsePoint(given: string, nowMs: number): PointInTime {
 }
 
 /** A point in words. */
-export function pointText({ time, revision }: PointInTime): string {
+export function describePoint({ time, revision }: PointInTime): string {
   return time ?? (revision === undefined ? "the end of the archive" : `revision ${String(revision)}`);
 }

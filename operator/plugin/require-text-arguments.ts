@@ -9,9 +9,9 @@ const COMMAND_LINE = "/proc/self/cmdline";
  * shows the original bytes, and can tell that case from a U+FFFD that the user typed.
  */
 export function requireTextArguments(args: readonly string[]): void {
-  const at = args.findIndex((arg) => arg.includes("\uFFFD"));
-  if (at < 0 || (existsSync(COMMAND_LINE) && isUtf8(readFileSync(COMMAND_LINE)))) return;
+  const index = args.findIndex((arg) => arg.includes("\uFFFD"));
+  if (index < 0 || (existsSync(COMMAND_LINE) && isUtf8(readFileSync(COMMAND_LINE)))) return;
   throw new PluginError(
-    `argument ${String(at + 1)} is not UTF-8, and the plugin cannot keep its bytes: pass a value on standard input, or run etcdctl itself for such a key`,
+    `argument ${String(index + 1)} is not UTF-8, and the plugin cannot keep its bytes: pass a value on standard input, or run etcdctl itself for such a key`,
   );
 }

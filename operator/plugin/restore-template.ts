@@ -1,4 +1,4 @@
-import { wantedVolumeSize } from "../resources/volume-size.ts";
+import { desiredVolumeSize } from "../resources/volume-size.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
@@ -6,9 +6,9 @@ import { quantityValue } from "../types/quantity.ts";
 
 const GIBIBYTE = 2 ** 30;
 /** The snapshot should stay below 80% of a quota that is half of the volume. */
-const VOLUME_PER_SNAPSHOT = 2.5;
+const VOLUME_TO_SNAPSHOT_RATIO = 2.5;
 /** Up to this snapshot size, the defaults of an EtcdCluster are enough. */
-const DEFAULTS_HOLD_BYTES = 4 * GIBIBYTE;
+const MAX_SNAPSHOT_BYTES_FOR_DEFAULTS = 4 * GIBIBYTE;
 
 /** The spec's fields that a restored cluster does not inherit. The compiler requires `restoreTemplate` to set all others. */
 type OmittedField = "service" | "deletionPolicy" | "finalBackup" | "bootstrap" | "recovery" | "paused";
@@ -22,19 +22,19 @@ export function restoreTemplate(
   backup: EtcdBackup | undefined,
   size?: string,
 ): object {
-  if (!original) return storageFor(size ?? sizeFor(backup));
+  if (!original) return storageFor(size ?? volumeSizeFor(backup));
   const { spec, status } = original;
   const { version, image, server, maintenance, resources, scheduling, podMetadata, disruption, access, auth } = spec;
   const mode = spec.tls?.mode ?? status?.tls?.mode;
   const compatibility = server.compatibility ?? (status?.etcdVersion?.startsWith("3.6.") === true ? "v3.6" : undefined);
-  const volume = size ?? wantedVolumeSize(original);
-  const hasGrown = status?.autoGrowSize !== undefined && server.quotaBackendBytes === undefined;
+  const volume = size ?? desiredVolumeSize(original);
+  const hasUsedAutoGrow = status?.autoGrowSize !== undefined && server.quotaBackendBytes === undefined;
   return {
     replicas: spec.replicas || status?.voters,
     version,
     image,
     // Without autoGrow, the default quota would end at 8Gi.
-    storage: { ...(hasGrown && { autoGrow: { limit: volume } }), ...spec.storage, size: volume },
+    storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volume } }), ...spec.storage, size: volume },
     server: { ...server, compatibility },
     maintenance,
     resources,
@@ -47,10 +47,10 @@ export function restoreTemplate(
   } satisfies Record<Exclude<keyof EtcdClusterSpec, OmittedField>, unknown>;
 }
 
-function sizeFor(backup: EtcdBackup | undefined): string | undefined {
+function volumeSizeFor(backup: EtcdBackup | undefined): string | undefined {
   const { sizeBytes = 0 } = backup?.status ?? {};
-  if (sizeBytes <= DEFAULTS_HOLD_BYTES) return undefined;
-  return `${String(Math.ceil((VOLUME_PER_SNAPSHOT * sizeBytes) / GIBIBYTE))}Gi`;
+  if (sizeBytes <= MAX_SNAPSHOT_BYTES_FOR_DEFAULTS) return undefined;
+  return `${String(Math.ceil((VOLUME_TO_SNAPSHOT_RATIO * sizeBytes) / GIBIBYTE))}Gi`;
 }
 
 /** The default quota ends at 8Gi, so a larger volume names its quota. */

@@ -10,7 +10,7 @@ import { clusterKind } from "../kube/kvorum-kinds.ts";
 import type { ObjectKey } from "../kube/object-key.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { memberSelector, selectorText } from "../types/names.ts";
+import { memberSelector, formatLabelSelector } from "../types/names.ts";
 import { kubectlContext } from "./kubectl/kubectl-context.ts";
 import { kubectlFlags, type ConnectionFlags } from "./kubectl/kubectl-flags.ts";
 import { KubectlProxy } from "./kubectl/kubectl-proxy.ts";
@@ -64,8 +64,8 @@ export class Session {
   }
 
   /** Whether another kubectl process may need the user for its login. */
-  get isLoginAttended(): boolean {
-    return this.connection instanceof KubectlProxy && this.connection.isLoginAttended;
+  get isLoginInteractive(): boolean {
+    return this.connection instanceof KubectlProxy && this.connection.isLoginInteractive;
   }
 
   key(name: string): ObjectKey {
@@ -73,7 +73,7 @@ export class Session {
   }
 
   async list<T extends KubeObject>(kind: ResourceKind<T>, labels?: Record<string, string>): Promise<readonly T[]> {
-    const selection = { namespace: this.namespace, ...(labels && { labelSelector: selectorText(labels) }) };
+    const selection = { namespace: this.namespace, ...(labels && { labelSelector: formatLabelSelector(labels) }) };
     return (await this.client.list(kind, selection)).items;
   }
 

@@ -2,9 +2,9 @@ import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { archiverName, archiverSelector, clientUrl, FIELD_MANAGER, LABELS, PORTS } from "../types/names.ts";
-import { PROGRAM, timelineArguments } from "./backup-commands.ts";
+import { OPERATOR_BINARY, timelineArguments } from "./backup-commands.ts";
 import { withCertificate } from "./backup-job.ts";
-import type { Container, Labels, PodTemplate, WrittenMeta } from "./kubernetes-objects.ts";
+import type { Container, Labels, PodTemplate, OwnedObjectMeta } from "./kubernetes-objects.ts";
 import type { Platform } from "./platform.ts";
 import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess, storePodLabels } from "./store-access.ts";
@@ -15,7 +15,7 @@ import { ownerReference } from "./written-meta.ts";
 export interface Deployment {
   readonly apiVersion: "apps/v1";
   readonly kind: "Deployment";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly replicas: 1;
     readonly revisionHistoryLimit: number;
@@ -25,7 +25,7 @@ export interface Deployment {
 }
 
 /** A schedule with `spec.archive`, and the objects that it names. The cluster has its ID. */
-export interface ArchiveWork {
+export interface ArchiverInputs {
   readonly schedule: EtcdBackupSchedule;
   readonly cluster: EtcdCluster;
   readonly store: EtcdBackupStore;
@@ -45,8 +45,8 @@ const STATE_PORT: Partial<Container> = {
  * The archiver of a schedule. It is a pod of its own, so that neither the members nor the operator get the store's keys. Two
  * archivers only write duplicates, so the default rolling update is safe.
  */
-export function archiverDeployment(work: ArchiveWork, platform: Platform): Deployment {
-  const { schedule, cluster, store } = work;
+export function archiverDeployment(inputs: ArchiverInputs, platform: Platform): Deployment {
+  const { schedule, cluster, store } = inputs;
   const { name, namespace } = schedule.metadata;
   const labels = {
     ...archiverSelector(name),
@@ -63,26 +63,26 @@ export function archiverDeployment(work: ArchiveWork, platform: Platform): Deplo
       replicas: 1,
       revisionHistoryLimit: 2,
       selector: { matchLabels: archiverSelector(name) },
-      template: { metadata: withPodMetadata({ labels: podLabels }, cluster.spec), spec: podSpec(work, platform) },
+      template: { metadata: withPodMetadata({ labels: podLabels }, cluster.spec), spec: podSpec(inputs, platform) },
     },
   };
 }
 
-function podSpec({ schedule, cluster, store }: ArchiveWork, platform: Platform): PodTemplate["spec"] {
+function podSpec({ schedule, cluster, store }: ArchiverInputs, platform: Platform): PodTemplate["spec"] {
   const { metadata, status } = cluster;
   const hasTls = (status?.tls?.mode ?? "Disabled") !== "Disabled";
-  const plain = snapshotAccess(store, "Write");
+  const baseAccess = snapshotAccess(store, "Write");
   const command = [
-    PROGRAM,
+    OPERATOR_BINARY,
     "archive",
-    ...plain.args,
+    ...baseAccess.args,
     `--endpoint=${clientUrl(metadata, hasTls)}`,
     ...(hasTls ? [`--tls-folder=${TLS_FOLDER}`] : []),
     ...timelineArguments(cluster, status?.clusterID ?? ""),
     `--period=${schedule.spec.archive?.period ?? ""}`,
     `--keep=${schedule.spec.archive?.keep ?? ""}`,
   ];
-  const access = hasTls ? withCertificate(plain, metadata.name, "Backup") : plain;
+  const access = hasTls ? withCertificate(baseAccess, metadata.name, "Backup") : baseAccess;
   const pod = storeJobPod(
     { name: "archiver", command, access, cluster: cluster.spec, resources: jobResources(store) },
     platform,

@@ -1,11 +1,11 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { issuedAuthorityName, LABELS } from "../types/names.ts";
-import type { WrittenMeta } from "./kubernetes-objects.ts";
-import { metaOf } from "./written-meta.ts";
+import { issuedCAName, LABELS } from "../types/names.ts";
+import type { OwnedObjectMeta } from "./kubernetes-objects.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /** A Certificate of cert-manager, as far as the operator writes it. */
-export interface AuthorityRequest {
-  readonly metadata: WrittenMeta;
+export interface CACertificateRequest {
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly isCA: true;
     readonly commonName: string;
@@ -24,12 +24,12 @@ const DURATION = "43800h0m0s";
  * What `spec.tls.issuerRef` is asked for: an authority of the cluster's own. With single certificates of a shared issuer, anybody
  * who may use that issuer could be root here.
  */
-export function authorityRequest(cluster: EtcdCluster): AuthorityRequest | undefined {
+export function caCertificateRequest(cluster: EtcdCluster): CACertificateRequest | undefined {
   const { metadata, spec } = cluster;
   if (!spec.tls?.issuerRef) return undefined;
-  const name = issuedAuthorityName(metadata.name);
+  const name = issuedCAName(metadata.name);
   return {
-    metadata: metaOf(cluster, name),
+    metadata: ownedMetadata(cluster, name),
     spec: {
       isCA: true,
       // A later cluster of the same name must not inherit the authority, and with it the former one's clients.
@@ -44,7 +44,10 @@ export function authorityRequest(cluster: EtcdCluster): AuthorityRequest | undef
 }
 
 /** Whether cert-manager has filled a Secret for this very request, by the annotations that it leaves. */
-export function isAnswerTo({ spec }: AuthorityRequest, annotations: Readonly<Record<string, string>> = {}): boolean {
+export function isIssuedFor(
+  { spec }: CACertificateRequest,
+  annotations: Readonly<Record<string, string>> = {},
+): boolean {
   return (
     annotations["cert-manager.io/common-name"] === spec.commonName &&
     Object.entries(spec.issuerRef).every(([key, value]) => annotations[`cert-manager.io/issuer-${key}`] === value)

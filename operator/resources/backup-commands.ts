@@ -1,12 +1,12 @@
 import type { ArchiveTarget } from "../types/archive-schema.ts";
-import { handedOverAs } from "../types/backup-layout.ts";
-import { lifeOf } from "../types/cluster-life.ts";
+import { fetchedSnapshotPath } from "../types/backup-layout.ts";
+import { incarnationOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { peerHostSuffix, podName, type BackupJobPurpose } from "../types/names.ts";
 import type { StoreAccess } from "./store-access.ts";
 
 /** The program of the image that does the operator's work in pods. */
-export const PROGRAM = "/kvorum/dist/bin/kvorum-operator";
+export const OPERATOR_BINARY = "/kvorum/dist/bin/kvorum-operator";
 
 /** Where a member's volume is mounted. */
 export const DATA_FOLDER = "/var/lib/kvorum";
@@ -47,7 +47,7 @@ export type BackupTask =
 
 /** The command of a backup's Job. */
 export function backupCommand(task: BackupTask, { args }: StoreAccess): readonly string[] {
-  return [PROGRAM, SUBCOMMANDS[task.purpose], ...args, `--key=${task.key}`, ...taskArguments(task)];
+  return [OPERATOR_BINARY, SUBCOMMANDS[task.purpose], ...args, `--key=${task.key}`, ...taskArguments(task)];
 }
 
 /** The command of the Job that looks for the newest backup of a cluster. */
@@ -60,7 +60,7 @@ export function findCommand(
   { args }: StoreAccess,
 ): readonly string[] {
   const uid = clusterUid === undefined ? [] : [`--cluster-uid=${clusterUid}`];
-  return [PROGRAM, "backup-find", ...args, `--namespace=${namespace}`, `--cluster=${cluster}`, ...uid];
+  return [OPERATOR_BINARY, "backup-find", ...args, `--namespace=${namespace}`, `--cluster=${cluster}`, ...uid];
 }
 
 /** The flags that name the archive of a cluster's data with this ID. */
@@ -85,12 +85,12 @@ export function restoreCommand(
   const { metadata, status } = cluster;
   const seed = podName(metadata.name, 0);
   return [
-    PROGRAM,
+    OPERATOR_BINARY,
     "restore-fetch",
     `--store=file://${FETCHED_FOLDER}`,
-    `--key=${handedOverAs(key)}`,
+    `--key=${fetchedSnapshotPath(key)}`,
     `--data-dir=${DATA_FOLDER}`,
-    `--cluster-uid=${lifeOf(cluster)}`,
+    `--cluster-uid=${incarnationOf(cluster)}`,
     ...(status?.restoring ? ["--replace"] : []),
     // Earlier releases ran in the members' own pods and had to ask which one they were in.
     `--seed-pod=${seed}`,

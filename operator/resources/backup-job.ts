@@ -12,11 +12,11 @@ import { DATA_VOLUME } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
 import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from "./store-access.ts";
-import { jobResources, storeJobPod, type StoreWork } from "./store-job-pod.ts";
+import { jobResources, storeJobPod, type StorePodInputs } from "./store-job-pod.ts";
 import { ownerReference } from "./written-meta.ts";
 
 /** What a backup's Job works on. */
-export interface BackupWork {
+export interface BackupJobInputs {
   readonly backup: EtcdBackup;
   readonly store: EtcdBackupStore;
   readonly task: BackupTask;
@@ -31,8 +31,8 @@ export interface BackupWork {
  * operator. It runs the operator's image, whatever the members run: its command is the operator's. Its pod speaks to
  * nobody but the member and the store, and works without the cluster's ServiceAccount, which may be gone by then.
  */
-export function backupJob(work: BackupWork, platform: Platform): Job {
-  const { backup, task } = work;
+export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
+  const { backup, task } = inputs;
   const { name, namespace } = backup.metadata;
   const labels: Labels = {
     [LABELS.name]: "kvorum",
@@ -54,14 +54,14 @@ export function backupJob(work: BackupWork, platform: Platform): Job {
     spec: {
       ...jobLimits(task.purpose),
       template: {
-        metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(work.store) } }, work.cluster),
-        spec: storeJobPod({ ...workOf(work), resources: jobResources(work.store) }, platform),
+        metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(inputs.store) } }, inputs.cluster),
+        spec: storeJobPod({ ...podInputs(inputs), resources: jobResources(inputs.store) }, platform),
       },
     },
   };
 }
 
-function workOf({ backup, store, task, cluster, lacksCertificate }: BackupWork): StoreWork {
+function podInputs({ backup, store, task, cluster, lacksCertificate }: BackupJobInputs): StorePodInputs {
   const access =
     task.purpose === "delete"
       ? storeAccess(store, "Write")

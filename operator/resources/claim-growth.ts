@@ -4,7 +4,7 @@ import { ANNOTATIONS } from "../types/names.ts";
 import { quantityValue } from "../types/quantity.ts";
 import type { ExistingClaim } from "./member-claim.ts";
 import { renewalCause } from "./volume-renewal.ts";
-import { wantedVolumeSize } from "./volume-size.ts";
+import { desiredVolumeSize } from "./volume-size.ts";
 
 /** The part of a claim that says how large it is to be. */
 export interface ClaimSize extends ExistingClaim {
@@ -26,16 +26,16 @@ export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth
   if (claim.status?.phase === "Pending") return undefined;
   if (renewalCause(cluster, claim) !== undefined) return undefined;
   const current = quantityValue(claim.spec?.resources?.requests?.["storage"] ?? "");
-  const size = wantedVolumeSize(cluster);
-  const wanted = quantityValue(size);
-  if (current === undefined || wanted === undefined) return undefined;
+  const size = desiredVolumeSize(cluster);
+  const desired = quantityValue(size);
+  if (current === undefined || desired === undefined) return undefined;
   const capacity = quantityValue(claim.status?.capacity?.["storage"] ?? "") ?? current;
   // The API server rounds a fraction of a byte.
-  if (capacity >= wanted || Math.abs(current - wanted) < 1) return undefined;
+  if (capacity >= desired || Math.abs(current - desired) < 1) return undefined;
   return { spec: { resources: { requests: { storage: size } } } };
 }
 
 /** Adds the time of the request to the patch, because Kubernetes does not record it. */
-export function datedGrowth(growth: ClaimGrowth, nowMs: number): ClaimGrowth & { readonly metadata: object } {
+export function withRequestTime(growth: ClaimGrowth, nowMs: number): ClaimGrowth & { readonly metadata: object } {
   return { ...growth, metadata: { annotations: { [ANNOTATIONS.expansionRequestedAt]: timestamp(nowMs) } } };
 }

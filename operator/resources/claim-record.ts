@@ -19,7 +19,7 @@ export interface ClaimRecord {
 }
 
 /** The part of a claim that holds the record. */
-export interface RecordingClaim {
+export interface AnnotatedClaim {
   readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
 }
 
@@ -29,24 +29,28 @@ export interface RecordPatch {
 }
 
 /** Merges the records of several claims. If they disagree, the strictest setting and the newest release count. */
-export function readRecord(claims: readonly RecordingClaim[]): ClaimRecord {
-  const valuesOf = (key: string): readonly string[] => claims.flatMap((each) => each.metadata.annotations?.[key] ?? []);
-  const modes = valuesOf(ANNOTATIONS.tlsMode);
-  const [releases, restricted] = [valuesOf(ANNOTATIONS.compatibility), valuesOf(ANNOTATIONS.restricted)];
+export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
+  const annotationValues = (key: string): readonly string[] =>
+    claims.flatMap((claim) => claim.metadata.annotations?.[key] ?? []);
+  const modes = annotationValues(ANNOTATIONS.tlsMode);
+  const [releases, restricted] = [
+    annotationValues(ANNOTATIONS.compatibility),
+    annotationValues(ANNOTATIONS.restricted),
+  ];
   return {
     release: NEWEST_FIRST.find((release) => releases.includes(release)),
     isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
     tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
-    authorityDigest: valuesOf(ANNOTATIONS.authorityDigest)[0],
-    autoGrowSize: valuesOf(ANNOTATIONS.autoGrowSize)[0],
-    restores: valuesOf(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
+    authorityDigest: annotationValues(ANNOTATIONS.authorityDigest)[0],
+    autoGrowSize: annotationValues(ANNOTATIONS.autoGrowSize)[0],
+    restores: annotationValues(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
   };
 }
 
 /** The patch that writes the record on a claim; undefined if the claim has it already. */
 export function recordPatch(
   { tlsMode, authorityDigest, release, isRestricted, autoGrowSize, restores }: ClaimRecord,
-  { metadata }: RecordingClaim,
+  { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
     ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
@@ -56,6 +60,6 @@ export function recordPatch(
     ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),
     ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
   };
-  const isThere = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);
-  return isThere ? undefined : { metadata: { annotations } };
+  const isUpToDate = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);
+  return isUpToDate ? undefined : { metadata: { annotations } };
 }

@@ -1,17 +1,17 @@
-import { lifeLabels } from "../types/cluster-life.ts";
+import { incarnationLabels } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { clientServiceName, memberSelector, PORTS, LABELS } from "../types/names.ts";
 import type { Service } from "./kubernetes-objects.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /**
  * Tells Kubernetes to lead clients to the members that serve: ready ones, which learners never are. What the spec leaves out is not
  * written: a node port, or the class of a load balancer, is then whoever's who chose it.
  */
-export function clientService(cluster: EtcdCluster, selectsLife = true, selectsServing = false): Service {
+export function clientService(cluster: EtcdCluster, selectsIncarnation = true, selectsServing = false): Service {
   const { name } = cluster.metadata;
-  const { type = "ClusterIP", annotations, labels, nodePort, ...passedOn } = cluster.spec.service ?? {};
-  const metadata = metaOf(cluster, clientServiceName(name));
+  const { type = "ClusterIP", annotations, labels, nodePort, ...passthroughFields } = cluster.spec.service ?? {};
+  const metadata = ownedMetadata(cluster, clientServiceName(name));
   const port = { name: "client", port: PORTS.client, targetPort: "client", protocol: "TCP" } as const;
   return {
     apiVersion: "v1",
@@ -21,11 +21,11 @@ export function clientService(cluster: EtcdCluster, selectsLife = true, selectsS
       type,
       selector: {
         ...memberSelector(name),
-        ...(selectsLife && lifeLabels(cluster)),
+        ...(selectsIncarnation && incarnationLabels(cluster)),
         ...(selectsServing && { [LABELS.serving]: "true" }),
       },
       ports: [{ ...port, ...(nodePort !== undefined && { nodePort }) }],
-      ...passedOn,
+      ...passthroughFields,
     },
   };
 }

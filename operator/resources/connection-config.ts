@@ -1,18 +1,18 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { certificateSecretName, clientHost, clientUrl, PORTS } from "../types/names.ts";
 import type { ConfigMap } from "./kubernetes-objects.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /** How clients reach the members now. */
 export interface ConnectionState {
   /** Whether all of them want TLS. */
   readonly hasTls: boolean;
   /** Whom clients trust, as PEM; undefined as long as not every member takes TLS. */
-  readonly authority: string | undefined;
+  readonly ca: string | undefined;
 }
 
 /** What applications have to know of a cluster and is no secret, in the forms in which programs take it. */
-export function connectionConfig(cluster: EtcdCluster, { hasTls, authority }: ConnectionState): ConfigMap {
+export function connectionConfig(cluster: EtcdCluster, { hasTls, ca }: ConnectionState): ConfigMap {
   const { metadata } = cluster;
   const host = clientHost(metadata);
   const port = String(PORTS.client);
@@ -20,13 +20,13 @@ export function connectionConfig(cluster: EtcdCluster, { hasTls, authority }: Co
     apiVersion: "v1",
     kind: "ConfigMap",
     // Beside the Secret with a certificate, which has the same name.
-    metadata: metaOf(cluster, certificateSecretName(metadata.name, "Connection")),
+    metadata: ownedMetadata(cluster, certificateSecretName(metadata.name, "Connection")),
     data: {
       endpoints: clientUrl(metadata, hasTls),
       address: `${host}:${port}`,
       host,
       port,
-      ...(authority !== undefined && { "ca.crt": authority }),
+      ...(ca !== undefined && { "ca.crt": ca }),
     },
   };
 }

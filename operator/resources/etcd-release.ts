@@ -1,6 +1,6 @@
-import { wasFounded } from "../types/cluster-life.ts";
+import { wasBootstrapped } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { commandWords, type Commanded } from "./command-words.ts";
+import { containerCommands, type PodWithCommands } from "./command-words.ts";
 
 /** The release of etcd that members stand in for. */
 export type EtcdRelease = NonNullable<EtcdCluster["spec"]["server"]["compatibility"]>;
@@ -12,8 +12,8 @@ export function releaseArguments(release: EtcdRelease): readonly string[] {
   return release === "v3.7" ? [FLAG_3_7] : [];
 }
 
-export function releaseOf(pod: Commanded): EtcdRelease {
-  return commandWords(pod).includes(FLAG_3_7) ? "v3.7" : "v3.6";
+export function podEtcdRelease(pod: PodWithCommands): EtcdRelease {
+  return containerCommands(pod).includes(FLAG_3_7) ? "v3.7" : "v3.6";
 }
 
 /**
@@ -21,13 +21,13 @@ export function releaseOf(pod: Commanded): EtcdRelease {
  * and cannot simply go back. The template says how they are, and the status if the StatefulSet is gone. Adopted volumes keep
  * the release that is `recorded` on their claims.
  */
-export function wantedRelease(
+export function desiredEtcdRelease(
   cluster: EtcdCluster,
-  template: Commanded | undefined,
+  template: PodWithCommands | undefined,
   recorded?: EtcdRelease,
 ): EtcdRelease {
-  const told = cluster.spec.server.compatibility ?? (template && releaseOf(template));
-  if (told !== undefined) return told;
-  if (recorded !== undefined && !wasFounded(cluster)) return recorded;
-  return !wasFounded(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "v3.7" : "v3.6";
+  const configured = cluster.spec.server.compatibility ?? (template && podEtcdRelease(template));
+  if (configured !== undefined) return configured;
+  if (recorded !== undefined && !wasBootstrapped(cluster)) return recorded;
+  return !wasBootstrapped(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "v3.7" : "v3.6";
 }

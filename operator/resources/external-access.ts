@@ -2,21 +2,21 @@ import type { External } from "../types/external-schema.ts";
 import type { StoreAccess } from "./store-access.ts";
 import { storeFiles, storeFolder } from "./store-files.ts";
 
-const TLS = "external-tls";
-const USER = "external-user";
+const TLS_VOLUME = "external-tls";
+const USER_VOLUME = "external-user";
 
 /** Adds the Secrets of an external etcd to a Job's pod, and returns the flags that name them. */
 export function withExternal(access: StoreAccess, external: External): StoreAccess {
   const { tlsSecretRef, tlsServerName, insecureSkipTLSVerify, userSecretRef, passwordKey } = external;
-  const tls = { name: TLS, kind: "Secret", keys: ["ca.crt", "tls.crt", "tls.key"] } as const;
-  const user = { name: USER, kind: "Secret", keys: [...new Set(["username", passwordKey])] } as const;
+  const tls = { name: TLS_VOLUME, kind: "Secret", keys: ["ca.crt", "tls.crt", "tls.key"] } as const;
+  const user = { name: USER_VOLUME, kind: "Secret", keys: [...new Set(["username", passwordKey])] } as const;
   const passwordFlags = [
-    `--password-file=${storeFolder(USER)}/${passwordKey}`,
-    `--user-file=${storeFolder(USER)}/username`,
+    `--password-file=${storeFolder(USER_VOLUME)}/${passwordKey}`,
+    `--user-file=${storeFolder(USER_VOLUME)}/username`,
   ];
   const mounts = [
     ...(tlsSecretRef
-      ? [storeFiles({ ...tls, objectName: tlsSecretRef.name }, [`--tls-folder=${storeFolder(TLS)}`])]
+      ? [storeFiles({ ...tls, objectName: tlsSecretRef.name }, [`--tls-folder=${storeFolder(TLS_VOLUME)}`])]
       : []),
     ...(userSecretRef ? [storeFiles({ ...user, objectName: userSecretRef.name }, passwordFlags)] : []),
   ];

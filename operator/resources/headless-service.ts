@@ -1,7 +1,7 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { memberSelector, peerServiceName, PORTS } from "../types/names.ts";
 import type { Service } from "./kubernetes-objects.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /** Tells Kubernetes to give every pod a name of its own, also before it is ready: members have to meet to become ready. */
 export function headlessService(cluster: EtcdCluster): Service {
@@ -9,7 +9,7 @@ export function headlessService(cluster: EtcdCluster): Service {
   return {
     apiVersion: "v1",
     kind: "Service",
-    metadata: metaOf(cluster, peerServiceName(name)),
+    metadata: ownedMetadata(cluster, peerServiceName(name)),
     spec: {
       type: "ClusterIP",
       clusterIP: "None",

@@ -4,7 +4,7 @@ import type { Job } from "./kubernetes-objects.ts";
 /** How often a Job is tried again before it has failed; a pod that its node had to give up is not counted. */
 const RETRIES = 3;
 /** What a command ends with when only a person can help. */
-const EXIT_HOPELESS = 2;
+const EXIT_PERMANENT_FAILURE = 2;
 /** The Jobs whose time does not depend on the size of a snapshot. */
 const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
 /** The deadline of a Job that is not limited by its progress. */
@@ -27,7 +27,7 @@ export function jobLimits(
           onExitCodes: {
             ...(containerName !== undefined && { containerName }),
             operator: "In",
-            values: [EXIT_HOPELESS],
+            values: [EXIT_PERMANENT_FAILURE],
           },
         },
         { action: "Ignore", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },

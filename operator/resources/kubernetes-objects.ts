@@ -2,7 +2,7 @@ import type { AccessPeer } from "../types/access-schema.ts";
 import type { NodeAffinity } from "../types/node-affinity-schema.ts";
 
 /** The parts of Kubernetes' own objects that the operator writes. What it does not write it leaves to their defaults. */
-export interface WrittenMeta {
+export interface OwnedObjectMeta {
   readonly name: string;
   readonly namespace: string;
   readonly labels: Labels;
@@ -28,7 +28,7 @@ export interface LabelSelector {
 export interface StatefulSet {
   readonly apiVersion: "apps/v1";
   readonly kind: "StatefulSet";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly replicas: number;
     readonly serviceName: string;
@@ -140,13 +140,13 @@ export interface VolumeMount {
 
 export type Volume =
   | { readonly name: string; readonly emptyDir: Readonly<Record<string, never>> }
-  | { readonly name: string; readonly secret: FilesOf & { readonly secretName: string } }
+  | { readonly name: string; readonly secret: FileProjection & { readonly secretName: string } }
   | { readonly name: string; readonly projected: { readonly sources: readonly TokenSource[] } }
   | {
       readonly name: string;
       readonly projected: { readonly defaultMode: number; readonly sources: readonly SecretSource[] };
     }
-  | { readonly name: string; readonly configMap: FilesOf & { readonly name: string } }
+  | { readonly name: string; readonly configMap: FileProjection & { readonly name: string } }
   | { readonly name: string; readonly persistentVolumeClaim: { readonly claimName: string; readonly readOnly?: true } };
 
 /** A token of the pod's ServiceAccount that nobody but the audience takes. */
@@ -156,11 +156,15 @@ export interface TokenSource {
 
 /** Files of a Secret that need not be there. */
 export interface SecretSource {
-  readonly secret: { readonly name: string; readonly optional: true; readonly items: NonNullable<FilesOf["items"]> };
+  readonly secret: {
+    readonly name: string;
+    readonly optional: true;
+    readonly items: NonNullable<FileProjection["items"]>;
+  };
 }
 
 /** The files that a Secret or a ConfigMap becomes. */
-export interface FilesOf {
+export interface FileProjection {
   readonly defaultMode: number;
   /** Those keys of it that are mounted; all of them if undefined. */
   readonly items?: readonly { readonly key: string; readonly path: string }[];
@@ -202,7 +206,7 @@ export interface Toleration {
 export interface Service {
   readonly apiVersion: "v1";
   readonly kind: "Service";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly type: "ClusterIP" | "NodePort" | "LoadBalancer";
     readonly clusterIP?: "None";
@@ -224,7 +228,7 @@ export interface Service {
 export interface ConfigMap {
   readonly apiVersion: "v1";
   readonly kind: "ConfigMap";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly data: Labels;
 }
 
@@ -232,7 +236,7 @@ export interface ConfigMap {
 export interface CertificateSecret {
   readonly apiVersion: "v1";
   readonly kind: "Secret";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly type: "kubernetes.io/tls";
   readonly data: Labels;
 }
@@ -240,14 +244,14 @@ export interface CertificateSecret {
 export interface ServiceAccount {
   readonly apiVersion: "v1";
   readonly kind: "ServiceAccount";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly automountServiceAccountToken: false;
 }
 
 export interface PodDisruptionBudget {
   readonly apiVersion: "policy/v1";
   readonly kind: "PodDisruptionBudget";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly minAvailable: number;
     readonly unhealthyPodEvictionPolicy: "AlwaysAllow" | "IfHealthyBudget";
@@ -258,7 +262,7 @@ export interface PodDisruptionBudget {
 export interface NetworkPolicy {
   readonly apiVersion: "networking.k8s.io/v1";
   readonly kind: "NetworkPolicy";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly podSelector: LabelSelector;
     readonly policyTypes: readonly ["Ingress"];
@@ -278,7 +282,7 @@ export interface PolicyPort {
 export interface Job {
   readonly apiVersion: "batch/v1";
   readonly kind: "Job";
-  readonly metadata: WrittenMeta;
+  readonly metadata: OwnedObjectMeta;
   readonly spec: {
     readonly backoffLimit: number;
     readonly activeDeadlineSeconds: number;

@@ -3,7 +3,7 @@ import { ANNOTATIONS, claimName, clusterLabels, LABELS } from "../types/names.ts
 import { quantityValue } from "../types/quantity.ts";
 import type { Claim, ClaimTemplate } from "./kubernetes-objects.ts";
 import { templateHash } from "./template-hash.ts";
-import { renewsVolumes, wantedVolumeSize } from "./volume-size.ts";
+import { renewsVolumes, desiredVolumeSize } from "./volume-size.ts";
 
 /** Name of the volume and of the claim template that holds a member's data. */
 export const DATA_VOLUME = "data";
@@ -30,9 +30,9 @@ export interface ExistingClaim {
 }
 
 /** The settings that a new claim should have. */
-export function wantedClaim(cluster: EtcdCluster): ClaimSettings {
+export function desiredClaimSettings(cluster: EtcdCluster): ClaimSettings {
   const { storageClassName: className, generation = 0 } = cluster.spec.storage;
-  const size = wantedVolumeSize(cluster);
+  const size = desiredVolumeSize(cluster);
   return {
     size,
     className,
@@ -82,7 +82,7 @@ export function claimTemplate(
  * takes a claim of that name for its own.
  */
 export function memberClaim(cluster: EtcdCluster, ordinal: number): Claim {
-  const { metadata, ...template } = claimTemplate(cluster, wantedClaim(cluster));
+  const { metadata, ...template } = claimTemplate(cluster, desiredClaimSettings(cluster));
   const { name, namespace } = cluster.metadata;
   return { ...template, metadata: { ...metadata, name: claimName(name, ordinal), namespace } };
 }

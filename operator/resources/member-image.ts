@@ -10,10 +10,10 @@ export function memberImage(
   platform: Platform,
 ): string {
   if (image.repository === undefined && image.digest === undefined && version === undefined) return platform.image;
-  const own = partsOf(platform.image);
-  const repository = image.repository ?? own.repository;
+  const operatorImage = parseImage(platform.image);
+  const repository = image.repository ?? operatorImage.repository;
   if (image.digest !== undefined) return `${repository}@${image.digest}`;
-  return `${repository}:${version ?? own.tag ?? platform.version}`;
+  return `${repository}:${version ?? operatorImage.tag ?? platform.version}`;
 }
 
 /** Images that may have been built before there was a port for health. */
@@ -28,7 +28,7 @@ export function hasHealthPort({ image, version }: Pick<EtcdClusterSpec, "image" 
 }
 
 /** A colon in the last part of the path begins a tag; one before it belongs to the registry's port. */
-function partsOf(image: string): { readonly repository: string; readonly tag: string | undefined } {
+function parseImage(image: string): { readonly repository: string; readonly tag: string | undefined } {
   const [name = ""] = image.split("@");
   const colon = name.lastIndexOf(":");
   return colon > name.lastIndexOf("/")

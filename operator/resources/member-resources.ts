@@ -5,10 +5,13 @@ import type { Quantities, Resources } from "./kubernetes-objects.ts";
 export function memberResources({ resources }: Pick<EtcdClusterSpec, "resources">): Resources | undefined {
   if (!resources) return undefined;
   const { requests, limits } = resources;
-  return { ...(requests && { requests: texts(requests) }), ...(limits && { limits: texts(limits) }) };
+  return {
+    ...(requests && { requests: stringifyQuantities(requests) }),
+    ...(limits && { limits: stringifyQuantities(limits) }),
+  };
 }
 
 /** Quantities as text, as the API server stores them: a number would look like a change at every comparison. */
-function texts(quantities: Readonly<Record<string, number | string>>): Quantities {
+function stringifyQuantities(quantities: Readonly<Record<string, number | string>>): Quantities {
   return Object.fromEntries(Object.entries(quantities).map(([name, quantity]) => [name, String(quantity)]));
 }

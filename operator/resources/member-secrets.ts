@@ -31,7 +31,7 @@ export interface LayoutState {
  * What pods are to mount in the end. There is no way back: a certificate that is brought later is copied for each member, since
  * no rollout could begin while the operator has the new one and the members have not.
  */
-export function wantedLayout({ template, canSign }: LayoutState): SecretLayout {
+export function desiredSecretLayout({ template, canSign }: LayoutState): SecretLayout {
   return template === "PerMember" || canSign ? "PerMember" : "Shared";
 }
 
@@ -41,7 +41,7 @@ export function interimLayout({ template, canFallBack }: LayoutState): SecretLay
 }
 
 /** The Secrets of these layouts. */
-export function secretsOf(layouts: readonly (SecretLayout | undefined)[], size: number): MemberSecrets {
+export function secretsForLayouts(layouts: readonly (SecretLayout | undefined)[], size: number): MemberSecrets {
   return {
     hasShared: layouts.includes("Shared"),
     ordinals: layouts.includes("PerMember") ? ORDINALS.slice(0, size) : [],
@@ -49,12 +49,12 @@ export function secretsOf(layouts: readonly (SecretLayout | undefined)[], size: 
 }
 
 /** How many pods of that layout can start without the Secret of that ordinal, or without the shared one. */
-export function podsWithout(layout: SecretLayout, ordinal: number | undefined): number {
+export function podsStartableWithout(layout: SecretLayout, ordinal: number | undefined): number {
   if (layout === "PerMember") return ordinal ?? Infinity;
   return ordinal === undefined ? 0 : Infinity;
 }
 
 /** A Secret is there before the first pod mounts it, and is looked after until the last one has gone. */
 export function memberSecrets(state: LayoutState): MemberSecrets {
-  return secretsOf([wantedLayout(state), interimLayout(state), ...state.pods], state.size);
+  return secretsForLayouts([desiredSecretLayout(state), interimLayout(state), ...state.pods], state.size);
 }

@@ -3,7 +3,7 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS, memberObjectName, memberSelector, PORTS } from "../types/names.ts";
 import { isTakingOver } from "../types/takeover-schema.ts";
 import type { NetworkPolicy, PolicyPort } from "./kubernetes-objects.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /** Every namespace has its name as a label (Kubernetes 1.21). */
 const NAMESPACE_NAME = "kubernetes.io/metadata.name";
@@ -16,8 +16,8 @@ const tcp = (port: number): PolicyPort => ({ port, protocol: "TCP" });
  */
 function clientRules({ access, service }: EtcdCluster["spec"]): NetworkPolicy["spec"]["ingress"] {
   const ports = [tcp(PORTS.client)];
-  const isOutside = service !== undefined && service.type !== "ClusterIP";
-  if (!access?.clients && isOutside) return [{ ports }];
+  const isExposed = service !== undefined && service.type !== "ClusterIP";
+  if (!access?.clients && isExposed) return [{ ports }];
   return rulesFor(access?.clients ?? [{ podSelector: {} }], ports);
 }
 
@@ -65,7 +65,7 @@ export function networkPolicy(
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
     metadata: {
-      ...metaOf(cluster, memberObjectName(metadata.name)),
+      ...ownedMetadata(cluster, memberObjectName(metadata.name)),
       ...(!staysOpen && { annotations: { [ANNOTATIONS.metricsClosed]: "true" } }),
     },
     spec: {

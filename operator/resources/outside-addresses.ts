@@ -1,5 +1,5 @@
 /** An address of the cluster outside of Kubernetes' own network. */
-export interface OutsideAddress {
+export interface ExternalAddress {
   readonly host: string;
   readonly port: number;
 }
@@ -18,7 +18,7 @@ interface LiveService {
 }
 
 /** A member's pod, as far as it says which node it runs on. */
-interface PlacedPod {
+interface ScheduledPod {
   readonly status?: { readonly hostIP?: string };
 }
 
@@ -26,24 +26,24 @@ interface PlacedPod {
  * Where clients outside reach the members: at the load balancer, or at the nodes that members run on. Others lead to them, too, but
  * not with `externalTrafficPolicy: Local`.
  */
-export function outsideAddresses(
+export function externalAddresses(
   service: LiveService | undefined,
-  pods: readonly PlacedPod[],
-): readonly OutsideAddress[] {
+  pods: readonly ScheduledPod[],
+): readonly ExternalAddress[] {
   const { type, ports: [port] = [] } = service?.spec ?? {};
   if (!port) return [];
   if (type === "LoadBalancer") {
     const balancers = service?.status?.loadBalancer?.ingress ?? [];
-    return balancers.flatMap(({ ip, hostname }) => addressesOf([hostname ?? ip], port.port));
+    return balancers.flatMap(({ ip, hostname }) => uniqueAddresses([hostname ?? ip], port.port));
   }
   if (type !== "NodePort" || port.nodePort === undefined) return [];
-  return addressesOf(
+  return uniqueAddresses(
     pods.map(({ status }) => status?.hostIP),
     port.nodePort,
   );
 }
 
-function addressesOf(hosts: readonly (string | undefined)[], port: number): readonly OutsideAddress[] {
-  const known = new Set(hosts.flatMap((host) => (host === undefined || host === "" ? [] : [host])));
-  return [...known].toSorted().map((host) => ({ host, port }));
+function uniqueAddresses(hosts: readonly (string | undefined)[], port: number): readonly ExternalAddress[] {
+  const uniqueHosts = new Set(hosts.flatMap((host) => (host === undefined || host === "" ? [] : [host])));
+  return [...uniqueHosts].toSorted().map((host) => ({ host, port }));
 }

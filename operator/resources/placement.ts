@@ -2,8 +2,8 @@ import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
 import { memberSelector } from "../types/names.ts";
 import type { Affinity, PodSpec, TopologySpread } from "./kubernetes-objects.ts";
 
-const NODE = "kubernetes.io/hostname";
-const ZONE = "topology.kubernetes.io/zone";
+const NODE_LABEL = "kubernetes.io/hostname";
+const ZONE_LABEL = "topology.kubernetes.io/zone";
 
 /** What a pod says about where it runs. */
 export type Placement = Pick<
@@ -15,16 +15,16 @@ export type Placement = Pick<
 export function memberPlacement(cluster: string, scheduling: EtcdClusterSpec["scheduling"]): Placement {
   const affinity = antiAffinity(cluster, scheduling.podAntiAffinity);
   const spread = topologySpread(cluster, scheduling.topologySpread);
-  const { affinity: ofNodes, ...nodes } = nodeChoice(scheduling);
+  const { affinity: nodeAffinity, ...otherConstraints } = nodeConstraints(scheduling);
   return {
-    ...((affinity ?? ofNodes) && { affinity: { ...affinity, ...ofNodes } }),
+    ...((affinity ?? nodeAffinity) && { affinity: { ...affinity, ...nodeAffinity } }),
     ...(spread.length > 0 && { topologySpreadConstraints: spread }),
-    ...nodes,
+    ...otherConstraints,
   };
 }
 
 /** Which nodes a pod of the cluster may use at all, whatever it is for. */
-export function nodeChoice(scheduling: EtcdClusterSpec["scheduling"]): Placement {
+export function nodeConstraints(scheduling: EtcdClusterSpec["scheduling"]): Placement {
   const { nodeAffinity, nodeSelector, tolerations, priorityClassName } = scheduling;
   return {
     ...(nodeAffinity && { affinity: { nodeAffinity } }),
@@ -34,9 +34,9 @@ export function nodeChoice(scheduling: EtcdClusterSpec["scheduling"]): Placement
   };
 }
 
-function antiAffinity(cluster: string, wish: EtcdClusterSpec["scheduling"]["podAntiAffinity"]): Affinity | undefined {
-  const podAffinityTerm = { topologyKey: NODE, labelSelector: { matchLabels: memberSelector(cluster) } };
-  switch (wish) {
+function antiAffinity(cluster: string, mode: EtcdClusterSpec["scheduling"]["podAntiAffinity"]): Affinity | undefined {
+  const podAffinityTerm = { topologyKey: NODE_LABEL, labelSelector: { matchLabels: memberSelector(cluster) } };
+  switch (mode) {
     case "None":
       return undefined;
     case "Required":
@@ -50,9 +50,11 @@ function antiAffinity(cluster: string, wish: EtcdClusterSpec["scheduling"]["podA
 
 function topologySpread(
   cluster: string,
-  wish: EtcdClusterSpec["scheduling"]["topologySpread"],
+  configured: EtcdClusterSpec["scheduling"]["topologySpread"],
 ): readonly TopologySpread[] {
-  const constraints = wish ?? [{ topologyKey: ZONE, maxSkew: 1, whenUnsatisfiable: "ScheduleAnyway" as const }];
+  const constraints = configured ?? [
+    { topologyKey: ZONE_LABEL, maxSkew: 1, whenUnsatisfiable: "ScheduleAnyway" as const },
+  ];
   return constraints.map(({ topologyKey, maxSkew, whenUnsatisfiable }) => ({
     topologyKey,
     maxSkew,

@@ -1,7 +1,7 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { memberSelector } from "../types/names.ts";
 import type { PodDisruptionBudget } from "./kubernetes-objects.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /**
  * Tells Kubernetes to evict a member only while so many pods stay ready; undefined if no budget is wanted. Learners and pods
@@ -17,7 +17,7 @@ export function podDisruptionBudget(
   return {
     apiVersion: "policy/v1",
     kind: "PodDisruptionBudget",
-    metadata: metaOf(cluster, name),
+    metadata: ownedMetadata(cluster, name),
     spec: {
       minAvailable,
       // Where nobody has to stay, Kubernetes would let nobody go who is ill.

@@ -6,11 +6,13 @@ type Metadata = PodTemplate["metadata"];
 type Spec = Pick<EtcdClusterTemplate, "podMetadata">;
 
 /** A pod's metadata with `spec.podMetadata` added. The operator's own labels and annotations win. */
-export function withPodMetadata(own: Metadata, spec: Spec | undefined): Metadata {
+export function withPodMetadata(operatorMetadata: Metadata, spec: Spec | undefined): Metadata {
   const { labels, annotations } = userMetadata(spec) ?? {};
   return {
-    labels: { ...labels, ...own.labels },
-    ...((annotations ?? own.annotations) && { annotations: { ...annotations, ...own.annotations } }),
+    labels: { ...labels, ...operatorMetadata.labels },
+    ...((annotations ?? operatorMetadata.annotations) && {
+      annotations: { ...annotations, ...operatorMetadata.annotations },
+    }),
   };
 }
 
@@ -24,6 +26,6 @@ export function userMetadata(spec: Spec | undefined): Partial<Metadata> | undefi
 
 /** The operator finds pods by keys of its own group, including keys that it sets only on some pods. */
 function withoutReserved(entries: Labels = {}): Labels | undefined {
-  const free = Object.entries(entries).filter(([key]) => !key.startsWith(`${GROUP}/`));
-  return free.length === 0 ? undefined : Object.fromEntries(free);
+  const allowed = Object.entries(entries).filter(([key]) => !key.startsWith(`${GROUP}/`));
+  return allowed.length === 0 ? undefined : Object.fromEntries(allowed);
 }

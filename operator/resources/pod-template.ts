@@ -1,4 +1,4 @@
-import { isLifeOf, lifeLabels, lifeOf } from "../types/cluster-life.ts";
+import { isIncarnationOf, incarnationLabels, incarnationOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import {
   ANNOTATIONS,
@@ -9,12 +9,12 @@ import {
   PORTS,
 } from "../types/names.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
-import { commandWords, type Commanded } from "./command-words.ts";
+import { containerCommands, type PodWithCommands } from "./command-words.ts";
 import { DATA_FOLDER } from "./backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume, memberCertificatesVolume } from "./certificate-volume.ts";
 import { releaseArguments, type EtcdRelease } from "./etcd-release.ts";
 import { tlsArguments } from "./tls-mode.ts";
-import { peerNames } from "./cluster-certificates.ts";
+import { allowedPeerNames } from "./cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
 import { hasHealthPort, memberImage } from "./member-image.ts";
@@ -27,10 +27,10 @@ import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "./template-hash.ts";
 
-const LIFE_FLAG = "--cluster-uid=";
+const INCARNATION_FLAG = "--cluster-uid=";
 
 /** What the spec does not say, and what a template keeps that there is: pods are not restarted because of it. */
-export interface SettledParts {
+export interface PreservedSettings {
   /** Half of the wanted volume if nothing is said. */
   readonly quota?: Quota;
   /** Name of the ServiceAccount; that of new clusters if nothing is said. */
@@ -44,19 +44,19 @@ export interface SettledParts {
 }
 
 /** Tells Kubernetes what a member's pod is. It knows nothing of backups: a restore has filled its volume before. */
-export function podTemplate(cluster: EtcdCluster, platform: Platform, settled: SettledParts = {}): PodTemplate {
-  const spec = podSpec(cluster, platform, settled);
-  const added = userMetadata(cluster.spec);
-  const own = {
-    labels: { ...clusterLabels(cluster.metadata.name), ...lifeLabels(cluster) },
+export function podTemplate(cluster: EtcdCluster, platform: Platform, preserved: PreservedSettings = {}): PodTemplate {
+  const spec = podSpec(cluster, platform, preserved);
+  const userEntries = userMetadata(cluster.spec);
+  const operatorMetadata = {
+    labels: { ...clusterLabels(cluster.metadata.name), ...incarnationLabels(cluster) },
     // Without podMetadata the hash covers the spec alone, as it does in stored StatefulSets.
-    annotations: { [ANNOTATIONS.templateHash]: templateHash(added ? [spec, added] : spec) },
+    annotations: { [ANNOTATIONS.templateHash]: templateHash(userEntries ? [spec, userEntries] : spec) },
   };
-  return { metadata: withPodMetadata(own, cluster.spec), spec };
+  return { metadata: withPodMetadata(operatorMetadata, cluster.spec), spec };
 }
 
-function podSpec(cluster: EtcdCluster, platform: Platform, settled: SettledParts): PodSpec {
-  const { account, tlsMode = "Disabled", layout } = settled;
+function podSpec(cluster: EtcdCluster, platform: Platform, preserved: PreservedSettings): PodSpec {
+  const { account, tlsMode = "Disabled", layout } = preserved;
   const { metadata, spec } = cluster;
   const { pullSecrets } = spec.image;
   const certificates =
@@ -70,22 +70,22 @@ function podSpec(cluster: EtcdCluster, platform: Platform, settled: SettledParts
     securityContext: podSecurity(platform),
     ...memberPlacement(metadata.name, spec.scheduling),
     ...(pullSecrets && pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
-    containers: [memberContainer(cluster, platform, settled)],
+    containers: [memberContainer(cluster, platform, preserved)],
     // The data volume comes from the claim template.
     volumes: [{ name: "tmp", emptyDir: {} }, ...(tlsMode === "Disabled" ? [] : [certificates])],
   };
 }
 
-function memberContainer(cluster: EtcdCluster, platform: Platform, settled: SettledParts): Container {
+function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: PreservedSettings): Container {
   const { spec } = cluster;
-  const hasTls = (settled.tlsMode ?? "Disabled") !== "Disabled";
+  const hasTls = (preserved.tlsMode ?? "Disabled") !== "Disabled";
   const resources = memberResources(spec);
-  const olderProbePort = hasTls ? "metrics" : "client";
+  const fallbackProbePort = hasTls ? "metrics" : "client";
   return {
     name: MEMBER_CONTAINER,
     image: memberImage(spec, platform),
     imagePullPolicy: spec.image.pullPolicy,
-    command: memberCommand(cluster, platform, settled),
+    command: memberCommand(cluster, platform, preserved),
     env: POD_ENV,
     ports: [
       { name: "client", containerPort: PORTS.client, protocol: "TCP" },
@@ -94,7 +94,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
       ...(hasHealthPort(spec) ? [{ name: "health", containerPort: PORTS.health, protocol: "TCP" } as const] : []),
     ],
     // A kubelet has no certificate.
-    ...probes(hasHealthPort(spec) ? "health" : olderProbePort),
+    ...probes(hasHealthPort(spec) ? "health" : fallbackProbePort),
     ...(resources && { resources }),
     securityContext: CONTAINER_SECURITY,
     terminationMessagePolicy: "FallbackToLogsOnError",
@@ -109,39 +109,39 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
 function memberCommand(
   cluster: EtcdCluster,
   { permitPublicKey }: Platform,
-  { quota, tlsMode = "Disabled", layout = "Shared", release = "v3.6" }: SettledParts,
+  { quota, tlsMode = "Disabled", layout = "Shared", release = "v3.6" }: PreservedSettings,
 ): readonly string[] {
   const { metadata, spec } = cluster;
   return [
     "/kvorum/dist/bin/kvorum",
     "member",
-    `${LIFE_FLAG}${lifeOf(cluster)}`,
+    `${INCARNATION_FLAG}${incarnationOf(cluster)}`,
     `--permit-public-key=${permitPublicKey}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,
     `--data-dir=${DATA_FOLDER}`,
     ...(hasHealthPort(spec) ? [`--health-port=${String(PORTS.health)}`] : []),
     ...tlsArguments(tlsMode, layout),
     "--",
-    ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${peerNames(metadata.name).join(",")}`]),
+    ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${allowedPeerNames(metadata.name).join(",")}`]),
     ...releaseArguments(release),
     ...serverArguments(spec, quota),
   ];
 }
 
 /** Whether a member's pod is for the data of that life. */
-export function isOfLife(pod: Commanded, life: string): boolean {
-  return livesOf(pod).includes(life);
+export function belongsToIncarnation(pod: PodWithCommands, incarnation: string): boolean {
+  return podIncarnations(pod).includes(incarnation);
 }
 
 /** Whether a member's pod is of that EtcdCluster, whatever data it is for, and not of one that had the name before. */
-export function isOfCluster(pod: Commanded, clusterUid: string): boolean {
-  return livesOf(pod).some((life) => isLifeOf(clusterUid, life));
+export function belongsToCluster(pod: PodWithCommands, clusterUid: string): boolean {
+  return podIncarnations(pod).some((incarnation) => isIncarnationOf(clusterUid, incarnation));
 }
 
-function livesOf(pod: Commanded): readonly string[] {
-  return commandWords(pod)
-    .filter((word) => word.startsWith(LIFE_FLAG))
-    .map((word) => word.slice(LIFE_FLAG.length));
+function podIncarnations(pod: PodWithCommands): readonly string[] {
+  return containerCommands(pod)
+    .filter((argument) => argument.startsWith(INCARNATION_FLAG))
+    .map((argument) => argument.slice(INCARNATION_FLAG.length));
 }
 
 const POD_ENV: readonly EnvVar[] = [

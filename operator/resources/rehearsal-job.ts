@@ -1,4 +1,4 @@
-import { handedOverAs } from "../types/backup-layout.ts";
+import { fetchedSnapshotPath } from "../types/backup-layout.ts";
 import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
@@ -11,7 +11,7 @@ import {
   REHEARSAL_COMPONENT,
   rehearsalJobName,
 } from "../types/names.ts";
-import { DATA_FOLDER, FETCHED_FOLDER, PROGRAM, timelineArguments } from "./backup-commands.ts";
+import { DATA_FOLDER, FETCHED_FOLDER, OPERATOR_BINARY, timelineArguments } from "./backup-commands.ts";
 import { jobLimits } from "./job-limits.ts";
 import type { Container, Job, PodSpec, Resources } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
@@ -22,7 +22,7 @@ import { serverArguments } from "./server-arguments.ts";
 import { snapshotAccess, storePodLabels } from "./store-access.ts";
 import { ownerReference } from "./written-meta.ts";
 
-const DISK = "ephemeral-storage";
+const EPHEMERAL_STORAGE = "ephemeral-storage";
 /** The fetched snapshot, the restore's copy of it, and the data. */
 const SNAPSHOT_COPIES = 3;
 /** A rebuild also keeps the keys that have changed since its backup. */
@@ -31,7 +31,7 @@ const SNAPSHOT_COPIES_WITH_ARCHIVE = 4;
 const RESERVED_MIB = 256;
 
 /** A completed backup, and the objects that a rehearsal of it uses. */
-export interface RehearsalWork {
+export interface RehearsalInputs {
   readonly schedule: EtcdBackupSchedule;
   readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;
   readonly store: EtcdBackupStore;
@@ -41,8 +41,8 @@ export interface RehearsalWork {
 }
 
 /** The Job of a rehearsal. No Service selects its pod, and its member listens only on the loopback interface. */
-export function rehearsalJob(work: RehearsalWork, platform: Platform): Job {
-  const { schedule, cluster, store, backup } = work;
+export function rehearsalJob(inputs: RehearsalInputs, platform: Platform): Job {
+  const { schedule, cluster, store, backup } = inputs;
   const { name, namespace } = schedule.metadata;
   const labels = {
     [LABELS.name]: "kvorum",
@@ -68,22 +68,22 @@ export function rehearsalJob(work: RehearsalWork, platform: Platform): Job {
       backoffLimit: 0,
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster.spec),
-        spec: rehearsalPod(work, platform),
+        spec: rehearsalPod(inputs, platform),
       },
     },
   };
 }
 
 /** The pod of a restore, with an emptyDir in place of the claim. */
-function rehearsalPod(work: RehearsalWork, platform: Platform): PodSpec {
-  const { cluster, store, backup, archive } = work;
+function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
+  const { cluster, store, backup, archive } = inputs;
   const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
   const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec }, { store, key, sha256 }, platform);
   const command = [
-    PROGRAM,
+    OPERATOR_BINARY,
     "rehearse",
     `--store=file://${FETCHED_FOLDER}`,
-    `--key=${handedOverAs(key)}`,
+    `--key=${fetchedSnapshotPath(key)}`,
     `--data-dir=${DATA_FOLDER}`,
     `--revision=${String(revision)}`,
     `--hash-kv=${String(hashKV)}`,
@@ -92,29 +92,32 @@ function rehearsalPod(work: RehearsalWork, platform: Platform): PodSpec {
   ];
   const copies = archive ? SNAPSHOT_COPIES_WITH_ARCHIVE : SNAPSHOT_COPIES;
   const diskMib = Math.ceil((copies * sizeBytes) / 2 ** 20) + RESERVED_MIB;
-  const containers = pod.containers.map((each): Container => ({
-    ...each,
+  const containers = pod.containers.map((container): Container => ({
+    ...container,
     command,
-    resources: withDisk(each.resources, diskMib),
+    resources: withEphemeralStorage(container.resources, diskMib),
   }));
   const volumes = pod.volumes.map((volume) =>
     volume.name === DATA_VOLUME ? { name: DATA_VOLUME, emptyDir: {} } : volume,
   );
-  const initContainers = (pod.initContainers ?? []).flatMap((fetch) => [fetch, ...archiveCheck(fetch, work)]);
+  const initContainers = (pod.initContainers ?? []).flatMap((fetch) => [
+    fetch,
+    ...archiveCheckContainers(fetch, inputs),
+  ]);
   return { ...pod, initContainers, containers, volumes };
 }
 
 /** It is a copy of the container that fetches, because only that one has the store's keys. */
-function archiveCheck(fetch: Container, { cluster, store, archive }: RehearsalWork): readonly Container[] {
+function archiveCheckContainers(fetch: Container, { cluster, store, archive }: RehearsalInputs): readonly Container[] {
   if (!archive) return [];
   const target = [...timelineArguments(cluster, archive.clusterId), `--revision=${String(archive.revision)}`];
-  const command = [PROGRAM, "archive-verify", ...snapshotAccess(store, "Read").args, ...target];
+  const command = [OPERATOR_BINARY, "archive-verify", ...snapshotAccess(store, "Read").args, ...target];
   return [{ ...fetch, name: ARCHIVE_CONTAINER, command }];
 }
 
 /** Without the request, the Job could fill a node and evict its neighbors. The members' own limit is meant for their logs. */
-function withDisk(resources: Resources | undefined, mib: number): Resources {
-  const { [DISK]: _forLogs, ...limits } = resources?.limits ?? {};
-  const requests = { ...resources?.requests, [DISK]: `${String(mib)}Mi` };
+function withEphemeralStorage(resources: Resources | undefined, sizeMib: number): Resources {
+  const { [EPHEMERAL_STORAGE]: _memberLimit, ...limits } = resources?.limits ?? {};
+  const requests = { ...resources?.requests, [EPHEMERAL_STORAGE]: `${String(sizeMib)}Mi` };
   return { requests, ...(Object.keys(limits).length > 0 && { limits }) };
 }

@@ -11,7 +11,7 @@ import {
   podName,
   scheduledBackupName,
   survivorBackupName,
-  comparedBackupName,
+  comparisonBackupName,
 } from "../types/names.ts";
 import type { Labels } from "./kubernetes-objects.ts";
 import { recoveryId } from "./recovery-id.ts";
@@ -36,7 +36,7 @@ export interface RequestedBackup {
  */
 export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: number): RequestedBackup {
   return {
-    ...requested(scheduledBackupName(metadata.name, timeMs), metadata.namespace, {
+    ...backupEnvelope(scheduledBackupName(metadata.name, timeMs), metadata.namespace, {
       labels: { [LABELS.cluster]: spec.clusterRef.name, [LABELS.schedule]: metadata.name },
       annotations: { [ANNOTATIONS.scheduledFor]: timestamp(timeMs) },
     }),
@@ -67,9 +67,9 @@ export function finalBackup(
   if (!spec.finalBackup) return undefined;
   const { name, namespace, uid } = metadata;
   const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
-  const backupName = purpose === "Final" ? finalBackupName(name, uid) : comparedBackupName(name, uid, ordinal);
+  const backupName = purpose === "Final" ? finalBackupName(name, uid) : comparisonBackupName(name, uid, ordinal);
   return {
-    ...requested(backupName, namespace, { labels }),
+    ...backupEnvelope(backupName, namespace, { labels }),
     spec: {
       clusterRef: { name },
       member: podName(name, ordinal),
@@ -89,7 +89,7 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume
   const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
   const member = podName(name, ordinal);
   return {
-    ...requested(survivorBackupName(name, id, ordinal, fromVolume), namespace, { labels }),
+    ...backupEnvelope(survivorBackupName(name, id, ordinal, fromVolume), namespace, { labels }),
     spec: {
       clusterRef: { name },
       member,
@@ -100,7 +100,7 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume
   };
 }
 
-function requested(
+function backupEnvelope(
   name: string,
   namespace: string,
   { labels, annotations }: { readonly labels: Labels; readonly annotations?: Labels },

@@ -10,14 +10,18 @@ export interface RestartableSet extends Annotated {
 }
 
 /** The request that restarts nothing: it was there before the operator followed such requests. */
-export function restartBaseline(set: RestartableSet | undefined): string {
-  return set?.metadata?.annotations?.[ANNOTATIONS.restartBaseline] ?? restartedAt(set?.spec?.template) ?? "none";
+export function restartBaseline(statefulSet: RestartableSet | undefined): string {
+  return (
+    statefulSet?.metadata?.annotations?.[ANNOTATIONS.restartBaseline] ??
+    restartedAt(statefulSet?.spec?.template) ??
+    "none"
+  );
 }
 
 /** Whether `kubectl rollout restart` was run after the pod was created. New pods inherit the annotation from the template. */
-export function needsRestart(pod: Annotated, set: RestartableSet | undefined): boolean {
-  const requested = restartedAt(set?.spec?.template);
-  return requested !== undefined && requested !== restartBaseline(set) && requested !== restartedAt(pod);
+export function needsRestart(pod: Annotated, statefulSet: RestartableSet | undefined): boolean {
+  const requested = restartedAt(statefulSet?.spec?.template);
+  return requested !== undefined && requested !== restartBaseline(statefulSet) && requested !== restartedAt(pod);
 }
 
 function restartedAt(object: Annotated | undefined): string | undefined {

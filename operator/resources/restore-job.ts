@@ -7,7 +7,7 @@ import {
   LABELS,
   RESTORE_COMPONENT,
   restoreJobName,
-  SEEN_REVISION_VARIABLE,
+  HIGHEST_REVISION_VARIABLE,
 } from "../types/names.ts";
 import { DATA_FOLDER, fetchCommand, FETCHED_FOLDER, restoreCommand, type StoredSnapshot } from "./backup-commands.ts";
 import { DEADLINE_SECONDS, jobLimits } from "./job-limits.ts";
@@ -19,7 +19,7 @@ import type { Platform } from "./platform.ts";
 import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess, storePodLabels } from "./store-access.ts";
 import { jobResources, storeJobPod } from "./store-job-pod.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /** A snapshot to begin with, and the store that it is in. */
 export interface RestoreSource extends StoredSnapshot {
@@ -43,7 +43,7 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
   return {
     apiVersion: "batch/v1",
     kind: "Job",
-    metadata: { ...metaOf(cluster, restoreJobName(name)), labels },
+    metadata: { ...ownedMetadata(cluster, restoreJobName(name)), labels },
     spec: {
       ...jobLimits(),
       // Another image may be too old to notice that it has stalled.
@@ -69,29 +69,29 @@ export function restorePod(
 ): PodSpec {
   const { metadata, spec, status } = cluster;
   const access = snapshotAccess(source.store, "Read");
-  const ofMember = memberResources(spec);
-  const resources = jobResources(source.store) ?? ofMember;
+  const memberRequirements = memberResources(spec);
+  const resources = jobResources(source.store) ?? memberRequirements;
   const command = fetchCommand(source, access);
   const pod = storeJobPod({ name: FETCH_CONTAINER, command, access, cluster: spec, resources }, platform);
-  const fetched = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
-  const data = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
-  const seen = { name: SEEN_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };
+  const fetchedMount = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
+  const dataMount = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
+  const highestRevisionEnv = { name: HIGHEST_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };
   return {
     ...pod,
-    initContainers: pod.containers.map((fetch) => ({ ...fetch, volumeMounts: [...fetch.volumeMounts, fetched] })),
+    initContainers: pod.containers.map((fetch) => ({ ...fetch, volumeMounts: [...fetch.volumeMounts, fetchedMount] })),
     containers: pod.containers.map((fetch) => ({
       ...fetch,
       name: RESTORE_COMPONENT,
       image: access.serviceAccountName === undefined ? memberImage(spec, platform) : platform.image,
       command: restoreCommand(cluster, source),
-      ...(ofMember && { resources: ofMember }),
-      ...(status?.restoring && { env: [...(fetch.env ?? []), seen] }),
-      volumeMounts: [data, { name: "tmp", mountPath: "/tmp" }, { ...fetched, readOnly: true }],
+      ...(memberRequirements && { resources: memberRequirements }),
+      ...(status?.restoring && { env: [...(fetch.env ?? []), highestRevisionEnv] }),
+      volumeMounts: [dataMount, { name: "tmp", mountPath: "/tmp" }, { ...fetchedMount, readOnly: true }],
     })),
     volumes: [
       { name: DATA_VOLUME, persistentVolumeClaim: { claimName: claimName(metadata.name, 0) } },
       ...pod.volumes,
-      { name: fetched.name, emptyDir: {} },
+      { name: fetchedMount.name, emptyDir: {} },
     ],
   };
 }

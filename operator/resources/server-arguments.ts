@@ -13,7 +13,7 @@ const QUOTA_FLAG = "--quota-backend-bytes=";
  * What decides about the quota of a cluster whose spec names none. `keptBytes`: pods run with that one, and only because a
  * volume has grown none is restarted. `diskBytes`: the size that the volumes have got, whatever is wanted.
  */
-export type Quota = { readonly keptBytes: number } | { readonly diskBytes: number };
+export type Quota = { readonly preservedBytes: number } | { readonly diskBytes: number };
 
 /** What `spec.server` says, as flags of the server. Their order is fixed: another order would be another pod template. */
 export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage">, quota?: Quota): readonly string[] {
@@ -36,15 +36,15 @@ export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage"
 
 /** The size of the data at which writes are refused: as the spec has it, else half of the volume and at most 8 GiB. */
 export function quotaBytes({ server, storage }: Pick<EtcdClusterSpec, "server" | "storage">, quota?: Quota): number {
-  const asked = server.quotaBackendBytes === undefined ? undefined : quantityValue(server.quotaBackendBytes);
-  if (asked !== undefined) return Math.floor(asked);
-  if (quota && "keptBytes" in quota) return quota.keptBytes;
+  const configuredBytes = server.quotaBackendBytes === undefined ? undefined : quantityValue(server.quotaBackendBytes);
+  if (configuredBytes !== undefined) return Math.floor(configuredBytes);
+  if (quota && "preservedBytes" in quota) return quota.preservedBytes;
   const size = quota?.diskBytes ?? quantityValue(storage.size) ?? 0;
   return Math.floor(Math.min(size * DEFAULT_QUOTA_SHARE, DEFAULT_QUOTA_MAX_BYTES));
 }
 
 /** The quota that a server was started with, from its command; undefined if it has none. */
-export function quotaOf(command: readonly string[]): number | undefined {
+export function quotaFromCommand(command: readonly string[]): number | undefined {
   const flag = command.find((argument) => argument.startsWith(QUOTA_FLAG));
   return flag === undefined ? undefined : Number(flag.slice(QUOTA_FLAG.length));
 }

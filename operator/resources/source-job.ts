@@ -15,9 +15,9 @@ import { ownerReference } from "./written-meta.ts";
 /** With the pauses between them about an hour: so long a store that does not answer is waited for. */
 const RETRIES = 13;
 /** Its result is in the restore's status long before. */
-const KEPT_SECONDS = 3600;
+const TTL_SECONDS = 3600;
 /** A finished pod keeps the claims that it names from being deleted. */
-const KEPT_WITH_CLAIM_SECONDS = 30;
+const TTL_WITH_CLAIM_SECONDS = 30;
 
 /** What is to be found out before a restore begins. */
 export type SourceTask =
@@ -27,7 +27,7 @@ export type SourceTask =
   | ({ readonly purpose: "check"; readonly claimName?: string } & StoredSnapshot);
 
 /** What a Job of a restore's source works on. */
-export interface SourceWork {
+export interface SourceJobInputs {
   readonly task: SourceTask;
   readonly store: EtcdBackupStore;
   /** Of the cluster that is to get the data: the Job runs where its members may run. */
@@ -35,7 +35,7 @@ export interface SourceWork {
 }
 
 /** Tells Kubernetes to look into the store of a restore: only Jobs have its keys. */
-export function sourceJob(restore: EtcdRestore, { task, store, cluster }: SourceWork, platform: Platform): Job {
+export function sourceJob(restore: EtcdRestore, { task, store, cluster }: SourceJobInputs, platform: Platform): Job {
   const { name, namespace, uid } = restore.metadata;
   const { clusterName } = restore.spec;
   const { purpose } = task;
@@ -48,11 +48,11 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
     [LABELS.restore]: name,
   };
   const access = (purpose === "find" ? storeAccess : snapshotAccess)(store, "Read");
-  const command = task.purpose === "find" ? newestOf(restore, access) : checkOf(task, access);
+  const command = task.purpose === "find" ? findLatestCommand(restore, access) : verifyCommand(task, access);
   const pod = storeJobPod({ name: purpose, command, access, cluster, resources: jobResources(store) }, platform);
   const claimName = task.purpose === "check" ? task.claimName : undefined;
   // The scheduler honors the topology of every volume in a pod. The kubelet skips a volume that no container mounts.
-  const target = claimName === undefined ? [] : [{ name: DATA_VOLUME, persistentVolumeClaim: { claimName } }];
+  const targetVolumes = claimName === undefined ? [] : [{ name: DATA_VOLUME, persistentVolumeClaim: { claimName } }];
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -65,16 +65,16 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
     spec: {
       ...jobLimits(purpose),
       backoffLimit: RETRIES,
-      ttlSecondsAfterFinished: claimName === undefined ? KEPT_SECONDS : KEPT_WITH_CLAIM_SECONDS,
+      ttlSecondsAfterFinished: claimName === undefined ? TTL_SECONDS : TTL_WITH_CLAIM_SECONDS,
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster),
-        spec: { ...pod, volumes: [...pod.volumes, ...target] },
+        spec: { ...pod, volumes: [...pod.volumes, ...targetVolumes] },
       },
     },
   };
 }
 
-function newestOf({ metadata, spec }: EtcdRestore, access: StoreAccess): readonly string[] {
+function findLatestCommand({ metadata, spec }: EtcdRestore, access: StoreAccess): readonly string[] {
   const { latest } = spec.source;
   const cluster = {
     namespace: latest?.namespace ?? metadata.namespace,
@@ -84,6 +84,6 @@ function newestOf({ metadata, spec }: EtcdRestore, access: StoreAccess): readonl
   return findCommand(cluster, access);
 }
 
-function checkOf({ key, sha256 }: StoredSnapshot, access: StoreAccess): readonly string[] {
+function verifyCommand({ key, sha256 }: StoredSnapshot, access: StoreAccess): readonly string[] {
   return backupCommand({ purpose: "verify", key, ...(sha256 !== undefined && { sha256 }) }, access);
 }

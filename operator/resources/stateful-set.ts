@@ -1,12 +1,12 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { ANNOTATIONS, memberSelector, peerServiceName, statefulSetName, LABELS } from "../types/names.ts";
 import type { StatefulSet, PodTemplate } from "./kubernetes-objects.ts";
-import { claimTemplate, wantedClaim, type ClaimSettings } from "./member-claim.ts";
+import { claimTemplate, desiredClaimSettings, type ClaimSettings } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
-import { podTemplate, type SettledParts } from "./pod-template.ts";
+import { podTemplate, type PreservedSettings } from "./pod-template.ts";
 import { restartBaseline } from "./restart-request.ts";
 import { templateSource, type RolloutCause } from "./template-source.ts";
-import { metaOf } from "./written-meta.ts";
+import { ownedMetadata } from "./written-meta.ts";
 
 /** What decides about a StatefulSet beside the cluster's spec. */
 export interface StatefulSetState {
@@ -14,7 +14,7 @@ export interface StatefulSetState {
   readonly replicas: number;
   /** The claim template of the existing StatefulSet, which is immutable. */
   readonly claim?: ClaimSettings;
-  readonly settled?: SettledParts;
+  readonly preserved?: PreservedSettings;
   /** Who changed the template last; the spec if nothing is said. */
   readonly cause?: RolloutCause;
   /** See `restartBaseline`. */
@@ -28,9 +28,9 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
     apiVersion: "apps/v1",
     kind: "StatefulSet",
     metadata: {
-      ...metaOf(cluster, statefulSetName(name)),
+      ...ownedMetadata(cluster, statefulSetName(name)),
       annotations: {
-        [ANNOTATIONS.templateSource]: templateSource(cluster, state.settled?.tlsMode),
+        [ANNOTATIONS.templateSource]: templateSource(cluster, state.preserved?.tlsMode),
         [ANNOTATIONS.rolloutCause]: state.cause ?? "Spec",
         [ANNOTATIONS.restartBaseline]: state.restartBaseline ?? restartBaseline(undefined),
       },
@@ -47,8 +47,8 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
       // not take the data along, whatever deletionPolicy says about the cluster.
       persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain", whenScaled: "Retain" },
       selector: { matchLabels: memberSelector(name) },
-      template: withServingLabel(podTemplate(cluster, platform, state.settled)),
-      volumeClaimTemplates: [claimTemplate(cluster, state.claim ?? wantedClaim(cluster))],
+      template: withServingLabel(podTemplate(cluster, platform, state.preserved)),
+      volumeClaimTemplates: [claimTemplate(cluster, state.claim ?? desiredClaimSettings(cluster))],
     },
   };
 }

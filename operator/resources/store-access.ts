@@ -1,5 +1,5 @@
 import {
-  AUTHORITY_KEY,
+  CA_CERTIFICATE_KEY,
   AZURE_ACCOUNT_KEY,
   CREDENTIAL_KEYS,
   ENCRYPTION_KEY,
@@ -30,13 +30,13 @@ export interface StoreAccess {
  */
 export function storeAccess(
   { spec: { s3, azure, persistentVolumeClaim } }: EtcdBackupStore,
-  use: "Read" | "Write",
+  mode: "Read" | "Write",
 ): StoreAccess {
   if (s3) return bucketAccess(s3);
   if (azure) return containerAccess(azure);
   if (!persistentVolumeClaim) throw new Error("invariant violated: a store has s3, azure or persistentVolumeClaim");
   const { claimName, path } = persistentVolumeClaim;
-  const readOnly = use === "Read" ? { readOnly: true as const } : {};
+  const readOnly = mode === "Read" ? { readOnly: true as const } : {};
   return {
     args: [`--store=file://${[MOUNT_PATH, path].filter((part) => part !== "").join("/")}`],
     volumes: [{ name: VOLUME_NAME, persistentVolumeClaim: { claimName, ...readOnly } }],
@@ -45,9 +45,9 @@ export function storeAccess(
 }
 
 /** The same for a pod that works on what is in a snapshot, and not only on where it is: it has the keys of the encryption. */
-export function snapshotAccess(store: EtcdBackupStore, use: "Read" | "Write"): StoreAccess {
+export function snapshotAccess(store: EtcdBackupStore, mode: "Read" | "Write"): StoreAccess {
   const { encryption } = store.spec;
-  const access = storeAccess(store, use);
+  const access = storeAccess(store, mode);
   if (!encryption) return access;
   const name = "encryption";
   const objectName = encryption.keySecretRef.name;
@@ -61,46 +61,46 @@ export function storePodLabels({ spec: { azure } }: EtcdBackupStore): Labels {
 }
 
 type Bucket = NonNullable<EtcdBackupStoreSpec["s3"]>;
-type Container = NonNullable<EtcdBackupStoreSpec["azure"]>;
+type BlobContainer = NonNullable<EtcdBackupStoreSpec["azure"]>;
 /** The field of the spec, which is also the prefix of the flags and the volumes. */
-type Field = "s3" | "azure";
+type StoreField = "s3" | "azure";
 
 function bucketAccess(s3: Bucket): StoreAccess {
-  const place = [
+  const locationArgs = [
     `--store=s3://${[s3.bucket, s3.prefix].filter((part) => part !== "").join("/")}`,
     `--s3-region=${s3.region}`,
     ...(s3.endpoint === undefined ? [] : [`--s3-endpoint=${s3.endpoint}`]),
     ...(s3.forcePathStyle ? ["--s3-force-path-style"] : []),
   ];
-  return withMounts(networkAccess("s3", s3, place), [
-    authorityMount("s3", s3),
-    keysMount("s3", s3, Object.values(CREDENTIAL_KEYS)),
+  return withMounts(networkAccess("s3", s3, locationArgs), [
+    caMount("s3", s3),
+    credentialsMount("s3", s3, Object.values(CREDENTIAL_KEYS)),
     tokenMount(s3),
     proxyLoginMount("s3", s3),
   ]);
 }
 
-function containerAccess(azure: Container): StoreAccess {
-  const place = [
+function containerAccess(azure: BlobContainer): StoreAccess {
+  const locationArgs = [
     `--store=az://${[azure.container, azure.prefix].filter((part) => part !== "").join("/")}`,
     `--azure-account=${azure.account}`,
     ...(azure.endpoint === undefined ? [] : [`--azure-endpoint=${azure.endpoint}`]),
   ];
-  return withMounts(networkAccess("azure", azure, place), [
-    authorityMount("azure", azure),
-    keysMount("azure", azure, [AZURE_ACCOUNT_KEY]),
+  return withMounts(networkAccess("azure", azure, locationArgs), [
+    caMount("azure", azure),
+    credentialsMount("azure", azure, [AZURE_ACCOUNT_KEY]),
     proxyLoginMount("azure", azure),
   ]);
 }
 
 function networkAccess(
-  field: Field,
-  { proxy, serviceAccountName }: Bucket | Container,
-  place: readonly string[],
+  field: StoreField,
+  { proxy, serviceAccountName }: Bucket | BlobContainer,
+  locationArgs: readonly string[],
 ): StoreAccess {
   return {
     args: [
-      ...place,
+      ...locationArgs,
       ...(proxy ? [`--${field}-proxy=${proxy.url}`] : []),
       ...(proxy?.noProxy ? [`--${field}-no-proxy=${proxy.noProxy.join(",")}`] : []),
     ],
@@ -112,25 +112,25 @@ function networkAccess(
 
 /** What these files add to the access to a store. */
 function withMounts(access: StoreAccess, mounts: readonly (StoreMount | undefined)[]): StoreAccess {
-  const there = mounts.filter((one) => one !== undefined);
+  const definedMounts = mounts.filter((mount) => mount !== undefined);
   return {
     ...access,
-    args: [...access.args, ...there.flatMap(({ args }) => args)],
-    volumes: [...access.volumes, ...there.map(({ volume }) => volume)],
-    volumeMounts: [...access.volumeMounts, ...there.map(({ mount }) => mount)],
+    args: [...access.args, ...definedMounts.flatMap(({ args }) => args)],
+    volumes: [...access.volumes, ...definedMounts.map(({ volume }) => volume)],
+    volumeMounts: [...access.volumeMounts, ...definedMounts.map(({ mount }) => mount)],
   };
 }
 
-function authorityMount(field: Field, { caCertificateRef: ref }: Bucket | Container): StoreMount | undefined {
+function caMount(field: StoreField, { caCertificateRef: ref }: Bucket | BlobContainer): StoreMount | undefined {
   if (!ref) return undefined;
   const name = `${field}-ca`;
-  const files: StoreFiles = { name, kind: ref.kind, objectName: ref.name, keys: [AUTHORITY_KEY] };
-  return storeFiles(files, [`--${field}-ca-file=${storeFolder(name)}/${AUTHORITY_KEY}`]);
+  const files: StoreFiles = { name, kind: ref.kind, objectName: ref.name, keys: [CA_CERTIFICATE_KEY] };
+  return storeFiles(files, [`--${field}-ca-file=${storeFolder(name)}/${CA_CERTIFICATE_KEY}`]);
 }
 
-function keysMount(
-  field: Field,
-  { credentialsSecretRef: ref }: Bucket | Container,
+function credentialsMount(
+  field: StoreField,
+  { credentialsSecretRef: ref }: Bucket | BlobContainer,
   keys: readonly string[],
 ): StoreMount | undefined {
   if (!ref) return undefined;
@@ -139,7 +139,7 @@ function keysMount(
   return storeFiles(files, [`--${field}-credentials-folder=${storeFolder(name)}`]);
 }
 
-function proxyLoginMount(field: Field, { proxy }: Bucket | Container): StoreMount | undefined {
+function proxyLoginMount(field: StoreField, { proxy }: Bucket | BlobContainer): StoreMount | undefined {
   const ref = proxy?.credentialsSecretRef;
   if (!ref) return undefined;
   const name = `${field}-proxy`;

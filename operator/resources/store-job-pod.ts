@@ -2,13 +2,13 @@ import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdClusterTemplate } from "../types/etcd-cluster-spec.ts";
 import type { PodSpec, Resources } from "./kubernetes-objects.ts";
 import { memberResources } from "./member-resources.ts";
-import { nodeChoice } from "./placement.ts";
+import { nodeConstraints } from "./placement.ts";
 import type { Platform } from "./platform.ts";
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import type { StoreAccess } from "./store-access.ts";
 
 /** What a pod does that works on a store. */
-export interface StoreWork {
+export interface StorePodInputs {
   /** Of its container. */
   readonly name: string;
   readonly command: readonly string[];
@@ -19,8 +19,8 @@ export interface StoreWork {
 }
 
 /** A ServiceAccount without a role would use the node's: that is nobody's wish, and hides the mistake. */
-const NO_NODE_ROLE = [{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }] as const;
-const LEAST_RESOURCES = { requests: { cpu: "50m", memory: "128Mi" } } as const;
+const DISABLE_NODE_ROLE_ENV = [{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }] as const;
+const DEFAULT_RESOURCES = { requests: { cpu: "50m", memory: "128Mi" } } as const;
 
 /** The requests and limits that a store sets for its Jobs. */
 export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
@@ -31,8 +31,8 @@ export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
  * The pod of a Job that speaks to a store. It runs the operator's image, whatever the members run: another one would get the
  * store's keys, and may not know the command.
  */
-export function storeJobPod(work: StoreWork, platform: Platform): PodSpec {
-  const { name, command, access, cluster, resources = LEAST_RESOURCES } = work;
+export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec {
+  const { name, command, access, cluster, resources = DEFAULT_RESOURCES } = inputs;
   const pullSecrets = cluster?.image.pullSecrets ?? [];
   return {
     ...(access.serviceAccountName !== undefined && { serviceAccountName: access.serviceAccountName }),
@@ -42,7 +42,7 @@ export function storeJobPod(work: StoreWork, platform: Platform): PodSpec {
     restartPolicy: "Never",
     terminationGracePeriodSeconds: 10,
     securityContext: podSecurity(platform),
-    ...(cluster && nodeChoice(cluster.scheduling)),
+    ...(cluster && nodeConstraints(cluster.scheduling)),
     ...(pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [
       {
@@ -50,7 +50,7 @@ export function storeJobPod(work: StoreWork, platform: Platform): PodSpec {
         image: platform.image,
         imagePullPolicy: cluster?.image.pullPolicy ?? "IfNotPresent",
         command,
-        ...(access.serviceAccountName !== undefined && { env: NO_NODE_ROLE }),
+        ...(access.serviceAccountName !== undefined && { env: DISABLE_NODE_ROLE_ENV }),
         resources,
         securityContext: CONTAINER_SECURITY,
         terminationMessagePolicy: "FallbackToLogsOnError",

@@ -1,17 +1,17 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { ANNOTATIONS } from "../types/names.ts";
-import { wantedRelease } from "./etcd-release.ts";
+import { desiredEtcdRelease } from "./etcd-release.ts";
 import type { SecretLayout } from "./member-secrets.ts";
 import type { Platform } from "./platform.ts";
-import { podTemplate, type SettledParts } from "./pod-template.ts";
-import { quotaOf } from "./server-arguments.ts";
+import { podTemplate, type PreservedSettings } from "./pod-template.ts";
+import { quotaFromCommand } from "./server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
-import { isSpecOf, type RolloutCause } from "./template-source.ts";
+import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
 import { grownQuotaBytes, quotaCeilingBytes } from "./volume-size.ts";
 
 /** A StatefulSet that there is, as far as its pod template goes. */
-export interface ExistingSet {
+export interface ExistingStatefulSet {
   readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
   readonly spec?: {
     readonly template: {
@@ -27,10 +27,10 @@ export interface ExistingSet {
 /** What is to become of the pod template of a StatefulSet that there is. */
 export interface TemplateChange {
   /** Who wants another one: the cluster's spec, or only the operator, which is another one. */
-  readonly by: "None" | RolloutCause;
+  readonly cause: "None" | RolloutCause;
   /** Who wanted the one that there is. */
-  readonly last: RolloutCause;
-  readonly settled: SettledParts;
+  readonly lastCause: RolloutCause;
+  readonly preserved: PreservedSettings;
 }
 
 /** What decides about the template beside the spec. */
@@ -50,29 +50,29 @@ export interface TemplateState {
 export function templateChange(
   cluster: EtcdCluster,
   platform: Platform,
-  set: ExistingSet,
+  statefulSet: ExistingStatefulSet,
   { diskBytes, tlsMode = "Disabled", layout = "Shared" }: TemplateState,
 ): TemplateChange {
-  const { annotations = {} } = set.metadata;
+  const { annotations = {} } = statefulSet.metadata;
   const source = annotations[ANNOTATIONS.templateSource];
-  const isSameSpec = source === undefined || isSpecOf(cluster, source, tlsMode);
-  const last: RolloutCause = annotations[ANNOTATIONS.rolloutCause] === "Operator" ? "Operator" : "Spec";
-  const { serviceAccountName: account, containers = [] } = set.spec?.template.spec ?? {};
-  const currentBytes = quotaOf(containers[0]?.command ?? []);
+  const isSameSpec = source === undefined || matchesTemplateSource(cluster, source, tlsMode);
+  const lastCause: RolloutCause = annotations[ANNOTATIONS.rolloutCause] === "Operator" ? "Operator" : "Spec";
+  const { serviceAccountName: account, containers = [] } = statefulSet.spec?.template.spec ?? {};
+  const currentBytes = quotaFromCommand(containers[0]?.command ?? []);
   const grownBytes = grownQuotaBytes(cluster, diskBytes, currentBytes);
   const ceilingBytes = quotaCeilingBytes(cluster, diskBytes);
   const loweredBytes = (currentBytes ?? 0) > ceilingBytes ? ceilingBytes : undefined;
-  const followedBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
-  const keptBytes = followedBytes ?? (isSameSpec ? currentBytes : undefined);
-  const fresh = (): SettledParts => ({
-    quota: grownBytes === undefined ? { diskBytes } : { keptBytes: grownBytes },
-    release: wantedRelease(cluster, set.spec?.template),
+  const immediateBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
+  const preservedBytes = immediateBytes ?? (isSameSpec ? currentBytes : undefined);
+  const freshSettings = (): PreservedSettings => ({
+    quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
+    release: desiredEtcdRelease(cluster, statefulSet.spec?.template),
     ...(account !== undefined && { account }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),
   });
-  const settled = keptBytes === undefined ? fresh() : { ...fresh(), quota: { keptBytes } };
-  const isAsWanted = isFromTemplate(podTemplate(cluster, platform, settled).metadata, set.spec?.template);
-  if (isAsWanted) return { by: "None", last, settled };
-  const isResized = followedBytes !== undefined && followedBytes !== currentBytes;
-  return { by: isSameSpec && !isResized ? "Operator" : "Spec", last, settled: fresh() };
+  const preserved = preservedBytes === undefined ? freshSettings() : { ...freshSettings(), quota: { preservedBytes } };
+  const isUpToDate = isFromTemplate(podTemplate(cluster, platform, preserved).metadata, statefulSet.spec?.template);
+  if (isUpToDate) return { cause: "None", lastCause, preserved };
+  const isResized = immediateBytes !== undefined && immediateBytes !== currentBytes;
+  return { cause: isSameSpec && !isResized ? "Operator" : "Spec", lastCause, preserved: freshSettings() };
 }

@@ -16,8 +16,8 @@ export function isFromTemplate(
   pod: Annotated | undefined,
   template: { readonly metadata?: Annotated } | undefined,
 ): boolean {
-  const wanted = template?.metadata?.annotations?.[ANNOTATIONS.templateHash];
-  return wanted !== undefined && pod?.annotations?.[ANNOTATIONS.templateHash] === wanted;
+  const expectedHash = template?.metadata?.annotations?.[ANNOTATIONS.templateHash];
+  return expectedHash !== undefined && pod?.annotations?.[ANNOTATIONS.templateHash] === expectedHash;
 }
 
 interface Annotated {
@@ -26,6 +26,6 @@ interface Annotated {
 
 function fnv1a(text: string, seed: number): string {
   let hash = seed;
-  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), FNV_PRIME);
+  for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), FNV_PRIME);
   return (hash >>> 0).toString(16).padStart(8, "0");
 }

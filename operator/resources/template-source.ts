@@ -35,20 +35,23 @@ export function templateSource(
 ): string {
   const { image, version, server, resources, scheduling, ...optional } = hashedFields(spec);
   // Another life is another wish, too, and so is each step of the way to TLS: no upgrade has to wait for it.
-  const steps = [...(status?.life === undefined ? [] : [status.life]), ...(tlsMode === "Disabled" ? [] : [tlsMode])];
+  const transitions = [
+    ...(status?.life === undefined ? [] : [status.life]),
+    ...(tlsMode === "Disabled" ? [] : [tlsMode]),
+  ];
   const added = Object.values(optional).filter((value) => value !== undefined);
-  const parts = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...steps, ...added]);
-  return `${[String(generation), ...steps].join(".")}/${parts}`;
+  const specHash = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...transitions, ...added]);
+  return `${[String(generation), ...transitions].join(".")}/${specHash}`;
 }
 
 /**
  * Whether a template was made of what the spec says now. The same generation is the same spec, also where a newer
  * definition of the kind fills in more defaults; another one may differ in what no template knows, such as its replicas.
  */
-export function isSpecOf(cluster: EtcdCluster, source: string, tlsMode?: TlsMode): boolean {
-  const [generation, parts] = templateSource(cluster, tlsMode).split("/");
-  const [knownGeneration, knownParts] = source.split("/");
-  return generation === knownGeneration || parts === knownParts;
+export function matchesTemplateSource(cluster: EtcdCluster, source: string, tlsMode?: TlsMode): boolean {
+  const [generation, specHash] = templateSource(cluster, tlsMode).split("/");
+  const [recordedGeneration, recordedHash] = source.split("/");
+  return generation === recordedGeneration || specHash === recordedHash;
 }
 
 /**

@@ -1,33 +1,36 @@
-import { wasFounded } from "../types/cluster-life.ts";
+import { wasBootstrapped } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
-import { commandWords, type Commanded } from "./command-words.ts";
+import { containerCommands, type PodWithCommands } from "./command-words.ts";
 import type { SecretLayout } from "./member-secrets.ts";
 
 /** Where certificates are mounted in a pod. */
 export const TLS_FOLDER = "/etc/kvorum/tls";
 
-const FLAG = "--tls=";
+const MODE_FLAG = "--tls=";
 /** The kubelet puts the pod's name in. */
-const OWN_FOLDER_FLAG = `--tls-folder=${TLS_FOLDER}/$(POD_NAME)`;
+const PER_MEMBER_FOLDER_FLAG = `--tls-folder=${TLS_FOLDER}/$(POD_NAME)`;
 
 /** What a member is told of it; nothing without TLS. */
 export function tlsArguments(mode: TlsMode, layout: SecretLayout): readonly string[] {
   if (mode === "Disabled") return [];
-  return [`${FLAG}${mode.toLowerCase()}`, layout === "PerMember" ? OWN_FOLDER_FLAG : `--tls-folder=${TLS_FOLDER}`];
+  return [
+    `${MODE_FLAG}${mode.toLowerCase()}`,
+    layout === "PerMember" ? PER_MEMBER_FOLDER_FLAG : `--tls-folder=${TLS_FOLDER}`,
+  ];
 }
 
 /** Where the member in a pod has its certificate from; undefined without TLS. */
-export function secretLayoutOf(pod: Commanded | undefined): SecretLayout | undefined {
-  if (tlsModeOf(pod) === "Disabled") return undefined;
-  return commandWords(pod).includes(OWN_FOLDER_FLAG) ? "PerMember" : "Shared";
+export function podSecretLayout(pod: PodWithCommands | undefined): SecretLayout | undefined {
+  if (podTlsMode(pod) === "Disabled") return undefined;
+  return containerCommands(pod).includes(PER_MEMBER_FOLDER_FLAG) ? "PerMember" : "Shared";
 }
 
 /** How the member in a pod takes clients and peers. */
-export function tlsModeOf(pod: Commanded | undefined): TlsMode {
-  const flags = commandWords(pod);
-  if (flags.includes(`${FLAG}required`)) return "Required";
-  return flags.includes(`${FLAG}optional`) ? "Optional" : "Disabled";
+export function podTlsMode(pod: PodWithCommands | undefined): TlsMode {
+  const flags = containerCommands(pod);
+  if (flags.includes(`${MODE_FLAG}required`)) return "Required";
+  return flags.includes(`${MODE_FLAG}optional`) ? "Optional" : "Disabled";
 }
 
 /**
@@ -36,17 +39,17 @@ export function tlsModeOf(pod: Commanded | undefined): TlsMode {
  * deleted the StatefulSet. A cluster that has neither yet is founded with TLS, unless its address was told without.
  * One that adopts volumes takes the mode that is `recorded` on their claims.
  */
-export function wantedTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recorded?: TlsMode): TlsMode {
+export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recorded?: TlsMode): TlsMode {
   const { spec, status } = cluster;
-  const told = spec.tls?.mode ?? template;
-  if (told !== undefined) return told;
+  const configured = spec.tls?.mode ?? template;
+  if (configured !== undefined) return configured;
   // Before there was a default a status without a mode meant that there was no TLS.
-  const before = status?.tls?.mode ?? "Disabled";
-  if (wasFounded(cluster)) return before;
+  const statusMode = status?.tls?.mode ?? "Disabled";
+  if (wasBootstrapped(cluster)) return statusMode;
   // Without a record, clients of the cluster that left its volumes may have no TLS. With authentication on they have certificates.
   if (spec.bootstrap?.adopt !== undefined) return recorded ?? (spec.auth?.enabled === true ? "Required" : "Optional");
-  const isAddressTold = status?.endpoints !== undefined;
-  return isAddressTold && before === "Disabled" ? "Disabled" : "Required";
+  const isAddressPublished = status?.endpoints !== undefined;
+  return isAddressPublished && statusMode === "Disabled" ? "Disabled" : "Required";
 }
 
 /** What decides about the next template. */
@@ -57,19 +60,22 @@ export interface TlsModeState {
   /** Whether there are certificates: a pod would wait for them in vain. */
   readonly hasCertificates: boolean;
   /** Whether applications have got theirs: before that nobody could follow. */
-  readonly isAnnounced: boolean;
+  readonly isClientCertificateReady: boolean;
 }
 
 /**
  * What the next pods are to do. A client has to find members that take it at any time, and pods restart one by one: so no pod
  * may want TLS while another one has none, and the way from one to the other goes through Optional.
  */
-export function nextTlsMode(wanted: TlsMode, { template, pods, hasCertificates, isAnnounced }: TlsModeState): TlsMode {
+export function nextTlsMode(
+  desired: TlsMode,
+  { template, pods, hasCertificates, isClientCertificateReady }: TlsModeState,
+): TlsMode {
   if (template === "Disabled" && !hasCertificates) return "Disabled";
-  const opposite = { Disabled: "Required", Required: "Disabled", Optional: undefined }[wanted];
+  const opposite = { Disabled: "Required", Required: "Disabled", Optional: undefined }[desired];
   if (pods.some((mode) => mode === opposite)) return "Optional";
-  const isNews = wanted === "Required" && template !== undefined && template !== "Required";
-  return isNews && !isAnnounced ? "Optional" : wanted;
+  const isNewlyRequired = desired === "Required" && template !== undefined && template !== "Required";
+  return isNewlyRequired && !isClientCertificateReady ? "Optional" : desired;
 }
 
 /** How clients reach all of these; on the way from one mode to the next two of them may run side by side. */

@@ -2,14 +2,14 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
 import { clientUrl } from "../types/names.ts";
 import { userName } from "../types/user-names.ts";
-import type { WantedCertificate } from "./cluster-certificates.ts";
+import type { DesiredCertificate } from "./cluster-certificates.ts";
 
 /** The certificate by which members know a user, in a Secret of the EtcdUser's name. */
 export function userCertificate(
   user: EtcdUser,
   { metadata }: Pick<EtcdCluster, "metadata">,
   password?: string,
-): WantedCertificate {
+): DesiredCertificate {
   return {
     purpose: "Connection",
     secret: user.metadata.name,
@@ -17,7 +17,7 @@ export function userCertificate(
     // The JSON gateway refuses a certificate that names a user.
     isAnonymous: password !== undefined,
     hosts: [],
-    facts: {
+    extraData: {
       endpoints: clientUrl(metadata, true),
       ...(password !== undefined && { username: userName(user), password }),
     },

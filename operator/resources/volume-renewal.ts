@@ -1,19 +1,19 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { ANNOTATIONS } from "../types/names.ts";
 import { quantityValue } from "../types/quantity.ts";
-import { claimSettings, wantedClaim, type ExistingClaim } from "./member-claim.ts";
+import { claimSettings, desiredClaimSettings, type ExistingClaim } from "./member-claim.ts";
 import { largestVolumeSize, renewsVolumes } from "./volume-size.ts";
 
 /** Why a claim has to be replaced, in words. Undefined if it can stay. */
 export function renewalCause(cluster: EtcdCluster, claim: ExistingClaim): string | undefined {
   if (isRenewalRequested(claim)) return `it has the annotation ${ANNOTATIONS.renew}`;
   if (!renewsVolumes(cluster)) return undefined;
-  const [actual, wanted] = [claimSettings(claim), wantedClaim(cluster)];
-  if (actual.generation !== wanted.generation) return "it was made for another spec.storage.generation";
+  const [actual, desired] = [claimSettings(claim), desiredClaimSettings(cluster)];
+  if (actual.generation !== desired.generation) return "it was made for another spec.storage.generation";
   if (isTooLarge(cluster, claim)) return `it is larger than ${largestVolumeSize(cluster)}`;
   // An admission webhook may rewrite the class. Another claim from the same template would get the same one.
-  const isOtherClass = actual.className !== wanted.className && actual.fingerprint !== wanted.fingerprint;
-  return wanted.className !== undefined && isOtherClass ? `its StorageClass is not ${wanted.className}` : undefined;
+  const isOtherClass = actual.className !== desired.className && actual.fingerprint !== desired.fingerprint;
+  return desired.className !== undefined && isOtherClass ? `its StorageClass is not ${desired.className}` : undefined;
 }
 
 /** Whether a claim requests more than the spec allows. The granted capacity does not count. */
@@ -25,7 +25,7 @@ function isTooLarge(cluster: EtcdCluster, claim: ExistingClaim): boolean {
 export function isSuperseded(cluster: EtcdCluster, claim: ExistingClaim): boolean {
   const { fingerprint } = claimSettings(claim);
   if (fingerprint === undefined) return renewalCause(cluster, claim) !== undefined;
-  return fingerprint !== wantedClaim(cluster).fingerprint;
+  return fingerprint !== desiredClaimSettings(cluster).fingerprint;
 }
 
 /**
@@ -37,11 +37,11 @@ export function isTemplateOutdated(
   template: ExistingClaim,
   claims: readonly ExistingClaim[],
 ): boolean {
-  const [actual, wanted] = [claimSettings(template), wantedClaim(cluster)];
-  if (actual.fingerprint !== wanted.fingerprint) return true;
+  const [actual, desired] = [claimSettings(template), desiredClaimSettings(cluster)];
+  if (actual.fingerprint !== desired.fingerprint) return true;
   const followsSize = cluster.status?.autoGrowSize !== undefined || claims.some(isRenewalRequested);
   // The API server rewrites a quantity in its canonical form, and rounds a fraction of a byte.
-  return followsSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(wanted.size) ?? 0)) >= 1;
+  return followsSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(desired.size) ?? 0)) >= 1;
 }
 
 /** Whether a claim has the annotation that asks for a new volume. */

@@ -1,7 +1,7 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { quantityValue } from "../types/quantity.ts";
 
-const bytesOf = (size: string): number => quantityValue(size) ?? 0;
+const toBytes = (size: string): number => quantityValue(size) ?? 0;
 
 /** Whether the operator replaces the volumes that do not match `spec.storage`. */
 export function renewsVolumes({ spec }: EtcdCluster): boolean {
@@ -9,17 +9,17 @@ export function renewsVolumes({ spec }: EtcdCluster): boolean {
 }
 
 /** The size that every member's volume should have: `spec.storage.size`, or what `autoGrow` has made of it. */
-export function wantedVolumeSize(cluster: EtcdCluster): string {
-  const [asked, grown] = [String(cluster.spec.storage.size), cluster.status?.autoGrowSize];
-  if (grown === undefined || bytesOf(grown) <= bytesOf(asked)) return asked;
+export function desiredVolumeSize(cluster: EtcdCluster): string {
+  const [requested, grown] = [String(cluster.spec.storage.size), cluster.status?.autoGrowSize];
+  if (grown === undefined || toBytes(grown) <= toBytes(requested)) return requested;
   const largest = largestVolumeSize(cluster);
-  return renewsVolumes(cluster) && bytesOf(grown) > bytesOf(largest) ? largest : grown;
+  return renewsVolumes(cluster) && toBytes(grown) > toBytes(largest) ? largest : grown;
 }
 
 /** The largest size that the spec allows: `storage.size`, or `autoGrow.limit` if that is more. */
 export function largestVolumeSize({ spec: { storage } }: EtcdCluster): string {
   const [size, limit] = [String(storage.size), String(storage.autoGrow?.limit ?? 0)];
-  return bytesOf(limit) > bytesOf(size) ? limit : size;
+  return toBytes(limit) > toBytes(size) ? limit : size;
 }
 
 /**
@@ -28,13 +28,13 @@ export function largestVolumeSize({ spec: { storage } }: EtcdCluster): string {
  */
 export function grownQuotaBytes(cluster: EtcdCluster, diskBytes: number, currentBytes = 0): number | undefined {
   const { spec, status } = cluster;
-  const hasGrown = spec.storage.autoGrow !== undefined || status?.autoGrowSize !== undefined;
-  if (!hasGrown || spec.server.quotaBackendBytes !== undefined) return undefined;
+  const hasUsedAutoGrow = spec.storage.autoGrow !== undefined || status?.autoGrowSize !== undefined;
+  if (!hasUsedAutoGrow || spec.server.quotaBackendBytes !== undefined) return undefined;
   return Math.max(Math.min(currentBytes, quotaCeilingBytes(cluster, diskBytes)), Math.floor(diskBytes / 2));
 }
 
 /** The most that a default quota may keep. It falls as soon as a renewal has made the first smaller volume. */
 export function quotaCeilingBytes(cluster: EtcdCluster, diskBytes: number): number {
   if (!renewsVolumes(cluster)) return Infinity;
-  return Math.floor(Math.max(diskBytes, bytesOf(wantedVolumeSize(cluster))) / 2);
+  return Math.floor(Math.max(diskBytes, toBytes(desiredVolumeSize(cluster))) / 2);
 }

@@ -3,7 +3,7 @@ import { memberObjectName } from "../types/names.ts";
 import { type ClaimGrowth, type ClaimSize, claimGrowth } from "./claim-growth.ts";
 import type { RecordPatch } from "./claim-record.ts";
 import { clientService } from "./client-service.ts";
-import { clusterCertificates, type WantedCertificate } from "./cluster-certificates.ts";
+import { clusterCertificates, type DesiredCertificate } from "./cluster-certificates.ts";
 import { connectionConfig, type ConnectionState } from "./connection-config.ts";
 import { headlessService } from "./headless-service.ts";
 import type {
@@ -32,12 +32,12 @@ export interface ClusterState {
   /** Undefined if TLS is neither requested nor in use. */
   readonly tls: TlsState | undefined;
   /** The names of existing member Secrets that are not needed any more. */
-  readonly spareSecrets: readonly string[];
+  readonly unusedSecrets: readonly string[];
   readonly connection: ConnectionState;
   /** The existing claims. The StatefulSet creates them, and the operator expands them. */
   readonly claims: readonly NamedClaim[];
   /** Whether the client Service may select pods by their incarnation label. Pods of older releases lack it. */
-  readonly selectsLife: boolean;
+  readonly selectsIncarnation: boolean;
   /** Whether the client Service may exclude the members that are about to be removed. */
   readonly selectsServing: boolean;
   /** How many pods must stay ready during evictions. */
@@ -50,7 +50,7 @@ export interface TlsState {
   /** Whether all members accept TLS clients, so that the connection Secret can be published to applications. */
   readonly isServed: boolean;
   /** Whether the CA exists. No other certificate can be issued without it. */
-  readonly hasAuthority: boolean;
+  readonly hasCA: boolean;
   /** The hosts at which clients outside Kubernetes reach the members. The members' certificates name them. */
   readonly outsideHosts: readonly string[];
   readonly members: MemberSecrets;
@@ -64,9 +64,9 @@ export interface NamedClaim extends ClaimSize {
 }
 
 /** The desired state of one object. */
-export type WantedPart =
+export type DesiredObject =
   /** If `certificate` is undefined, the Secret should not exist. */
-  | { readonly kind: "Secret"; readonly name: string; readonly certificate: WantedCertificate | undefined }
+  | { readonly kind: "Secret"; readonly name: string; readonly certificate: DesiredCertificate | undefined }
   | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount }
   | { readonly kind: "Service"; readonly name: string; readonly object: Service }
   | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap }
@@ -86,11 +86,11 @@ export type WantedPart =
  * The desired NetworkPolicy. An operator that runs outside Kubernetes cannot name the source of its own traffic, so it
  * leaves the policy unchanged.
  */
-function policyPart(
+function desiredNetworkPolicy(
   cluster: EtcdCluster,
   { podNamespace }: Platform,
   { isRestricted, areMetricsOpen }: ClusterState,
-): readonly WantedPart[] {
+): readonly DesiredObject[] {
   if (podNamespace === undefined) return [];
   const object = networkPolicy(cluster, { isRestricted, areMetricsOpen, operatorNamespace: podNamespace });
   return [{ kind: "NetworkPolicy", name: memberObjectName(cluster.metadata.name), object }];
@@ -101,36 +101,43 @@ function policyPart(
  * fallen out of use are kept, because applications may have them mounted. Secrets that no pod mounts yet come last,
  * because a quota may not allow all of them.
  */
-function certificateParts(
+function desiredCertificateSecrets(
   cluster: EtcdCluster,
   { clusterDomain }: Platform,
   { tls }: ClusterState,
-): readonly WantedPart[] {
+): readonly DesiredObject[] {
   if (!tls) return [];
-  const canBeMade = tls.hasAuthority || cluster.spec.tls?.secrets !== undefined;
-  const isAhead = ({ ordinal }: WantedCertificate): boolean => ordinal !== undefined && !tls.mounted.includes(ordinal);
+  const canIssue = tls.hasCA || cluster.spec.tls?.secrets !== undefined;
+  const isNotMountedYet = ({ ordinal }: DesiredCertificate): boolean =>
+    ordinal !== undefined && !tls.mounted.includes(ordinal);
   return clusterCertificates(cluster, tls.outsideHosts, tls.members, clusterDomain)
-    .filter(({ purpose }) => purpose === "Authority" || (canBeMade && (purpose !== "Connection" || tls.isServed)))
-    .toSorted((a, b) => Number(isAhead(a)) - Number(isAhead(b)))
+    .filter(({ purpose }) => purpose === "Authority" || (canIssue && (purpose !== "Connection" || tls.isServed)))
+    .toSorted((a, b) => Number(isNotMountedYet(a)) - Number(isNotMountedYet(b)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
 
 /** Builds every object that a cluster should have, other than its pods, in the order of creation. */
-export function wantedObjects(cluster: EtcdCluster, platform: Platform, state: ClusterState): readonly WantedPart[] {
+export function buildClusterObjects(
+  cluster: EtcdCluster,
+  platform: Platform,
+  state: ClusterState,
+): readonly DesiredObject[] {
   const account = serviceAccount(cluster, state.names.account);
-  const services = [headlessService(cluster), clientService(cluster, state.selectsLife, state.selectsServing)];
+  const services = [headlessService(cluster), clientService(cluster, state.selectsIncarnation, state.selectsServing)];
   const connection = connectionConfig(cluster, state.connection);
   const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable);
-  const set = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);
+  const desiredStatefulSet = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);
   return [
     { kind: "ServiceAccount", name: account.metadata.name, object: account },
     ...services.map((object) => ({ kind: "Service", name: object.metadata.name, object }) as const),
-    ...policyPart(cluster, platform, state),
-    ...certificateParts(cluster, platform, state),
+    ...desiredNetworkPolicy(cluster, platform, state),
+    ...desiredCertificateSecrets(cluster, platform, state),
     { kind: "ConfigMap", name: connection.metadata.name, object: connection },
     { kind: "PodDisruptionBudget", name: state.names.budget, object: budget },
-    ...(set ? [{ kind: "StatefulSet", name: set.metadata.name, object: set } as const] : []),
-    ...state.spareSecrets.map((name) => ({ kind: "Secret", name, certificate: undefined }) as const),
+    ...(desiredStatefulSet
+      ? [{ kind: "StatefulSet", name: desiredStatefulSet.metadata.name, object: desiredStatefulSet } as const]
+      : []),
+    ...state.unusedSecrets.map((name) => ({ kind: "Secret", name, certificate: undefined }) as const),
     ...state.claims.map((claim) => {
       return { kind: "PersistentVolumeClaim", name: claim.metadata.name, growth: claimGrowth(cluster, claim) } as const;
     }),

@@ -28,7 +28,7 @@ export const ARCHIVE = {
 } as const satisfies Schema;
 
 /** How many untimed spans the status lists. With more, `recoverableFrom` moves past the oldest ones. */
-export const UNTIMED_MAX = 32;
+export const MAX_UNTIMED_SPANS = 32;
 
 /** `EtcdBackupSchedule.status.archive`. */
 export const ARCHIVE_STATUS = {
@@ -45,7 +45,7 @@ export const ARCHIVE_STATUS = {
       type: "array",
       description:
         "The spans in the window during which the archiver could not see the cluster. Their writes can be restored by revision, but not by time.",
-      maxItems: UNTIMED_MAX,
+      maxItems: MAX_UNTIMED_SPANS,
       "x-kubernetes-list-type": "atomic",
       items: {
         type: "object",

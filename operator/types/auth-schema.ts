@@ -19,7 +19,7 @@ export const AUTH = {
  * Without a certificate the operator could not look after the members any more. A new cluster has TLS without a word; one that
  * has none is told so in its status, which a rule about the spec cannot ask.
  */
-export const AUTH_HAS_TLS: Rule = {
+export const AUTH_REQUIRES_TLS_RULE: Rule = {
   rule: "!has(self.auth) || !self.auth.enabled || !has(self.tls) || !has(self.tls.mode) || self.tls.mode == 'Required'",
   message:
     "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate: set tls.mode to Required, or auth.enabled to false",

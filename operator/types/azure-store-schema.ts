@@ -1,6 +1,6 @@
 import { referenceTo } from "./reference.ts";
 import type { Schema } from "./schema.ts";
-import { AUTHORITY, immutable, PREFIX, PROXY, SERVICE_ACCOUNT } from "./store-schema.ts";
+import { CA_CERTIFICATE_REF, immutable, PREFIX, PROXY, SERVICE_ACCOUNT } from "./store-schema.ts";
 
 /** `EtcdBackupStore.spec.azure`. */
 export const AZURE = {
@@ -47,7 +47,7 @@ export const AZURE = {
         },
       ],
     },
-    caCertificateRef: AUTHORITY,
+    caCertificateRef: CA_CERTIFICATE_REF,
     proxy: PROXY,
     credentialsSecretRef: referenceTo("The Secret with the key accountKey. Set either this or serviceAccountName."),
     serviceAccountName: {

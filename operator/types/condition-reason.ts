@@ -82,4 +82,4 @@ export const CLUSTER_REASONS = {
 export type ClusterReason = keyof typeof CLUSTER_REASONS;
 
 /** The words by which a condition about an expansion says that it delays all restarts. The plugin looks for them. */
-export const RESTARTS_WAIT = "and no pod is restarted meanwhile";
+export const RESTARTS_DELAYED_TEXT = "and no pod is restarted meanwhile";

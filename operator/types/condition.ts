@@ -53,13 +53,13 @@ export function setCondition(
   observedGeneration: number,
   nowMs: number,
 ): readonly Condition[] {
-  const earlier = findCondition(conditions, update.type);
-  const lastTransitionTime = earlier?.status === update.status ? earlier.lastTransitionTime : timestamp(nowMs);
+  const existing = findCondition(conditions, update.type);
+  const lastTransitionTime = existing?.status === update.status ? existing.lastTransitionTime : timestamp(nowMs);
   const { type, status, reason, message } = update;
-  const set: Condition = { type, status, observedGeneration, lastTransitionTime, reason, message };
-  return earlier
-    ? (conditions ?? []).map((condition) => (condition.type === type ? set : condition))
-    : [...(conditions ?? []), set];
+  const updated: Condition = { type, status, observedGeneration, lastTransitionTime, reason, message };
+  return existing
+    ? (conditions ?? []).map((condition) => (condition.type === type ? updated : condition))
+    : [...(conditions ?? []), updated];
 }
 
 /** The condition of that type, if there is one. */

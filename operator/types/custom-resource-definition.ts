@@ -49,7 +49,7 @@ export function customResourceDefinition(definition: KindDefinition): object {
           served: true,
           storage: true,
           schema: {
-            openAPIV3Schema: withWholeDefaults({ ...schema, properties: { ...ENVELOPE, ...schema.properties } }),
+            openAPIV3Schema: withExpandedDefaults({ ...schema, properties: { ...ENVELOPE, ...schema.properties } }),
           },
           ...((hasStatus || scale) && { subresources: { ...(hasStatus && { status: {} }), ...(scale && { scale }) } }),
           additionalPrinterColumns: columns,
@@ -63,16 +63,16 @@ export function customResourceDefinition(definition: KindDefinition): object {
  * The schema with each default written out to its leaves. The API server runs the rules of an object on its default as it
  * stands there, so `{}` would break every rule that reads a field with a default of its own.
  */
-function withWholeDefaults(schema: Schema): Schema {
+function withExpandedDefaults(schema: Schema): Schema {
   const { items, properties, additionalProperties } = schema;
   return {
     ...schema,
     ...(schema.default !== undefined && { default: fillDefaults(schema, schema.default) }),
-    ...(items && { items: withWholeDefaults(items) }),
-    ...(additionalProperties && { additionalProperties: withWholeDefaults(additionalProperties) }),
+    ...(items && { items: withExpandedDefaults(items) }),
+    ...(additionalProperties && { additionalProperties: withExpandedDefaults(additionalProperties) }),
     ...(properties && {
       properties: Object.fromEntries(
-        Object.entries(properties).map(([name, property]) => [name, withWholeDefaults(property)]),
+        Object.entries(properties).map(([name, property]) => [name, withExpandedDefaults(property)]),
       ),
     }),
   };

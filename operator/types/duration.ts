@@ -13,9 +13,9 @@ export const DURATION = {
   ],
 } as const satisfies Schema;
 
-const FORM = new RegExp(DURATION_PATTERN);
+const DURATION_REGEXP = new RegExp(DURATION_PATTERN);
 
 /** The milliseconds of a duration; undefined for what is none. */
 export function durationMs(text: string): number | undefined {
-  return FORM.test(text) ? goDurationMs(text) : undefined;
+  return DURATION_REGEXP.test(text) ? goDurationMs(text) : undefined;
 }

@@ -5,7 +5,7 @@ import type { CustomResource } from "./object-meta.ts";
 import { referenceTo } from "./reference.ts";
 import { RESOURCES } from "./scheduling-schema.ts";
 import type { FromSchema, InputOf, Schema } from "./schema.ts";
-import { AUTHORITY, immutable, PREFIX, PROXY, RELATIVE_PATH, SERVICE_ACCOUNT } from "./store-schema.ts";
+import { CA_CERTIFICATE_REF, immutable, PREFIX, PROXY, RELATIVE_PATH, SERVICE_ACCOUNT } from "./store-schema.ts";
 
 const S3 = {
   type: "object",
@@ -53,7 +53,7 @@ const S3 = {
         "If true, uses path-style URLs instead of virtual-hosted-style URLs. Most servers other than AWS require this.",
       default: false,
     },
-    caCertificateRef: AUTHORITY,
+    caCertificateRef: CA_CERTIFICATE_REF,
     proxy: PROXY,
     credentialsSecretRef: referenceTo(
       "The Secret with the keys accessKeyId and secretAccessKey. Set either this or serviceAccountName.",
@@ -185,7 +185,7 @@ export const STS_AUDIENCE = "sts.min.io";
 export const ENCRYPTION_KEY = "key.txt";
 
 /** Key of what `caCertificateRef` names. */
-export const AUTHORITY_KEY = "ca.crt";
+export const CA_CERTIFICATE_KEY = "ca.crt";
 
 /** Where backups are, defaults filled in. */
 export type EtcdBackupStoreSpec = FromSchema<typeof ETCD_BACKUP_STORE_SPEC>;

@@ -1,5 +1,5 @@
 import { ACCESS } from "./access-schema.ts";
-import { AUTH, AUTH_HAS_TLS } from "./auth-schema.ts";
+import { AUTH, AUTH_REQUIRES_TLS_RULE } from "./auth-schema.ts";
 import { MAINTENANCE } from "./maintenance-schema.ts";
 import { IMAGE } from "./member-image-schema.ts";
 import { POD_METADATA } from "./pod-metadata-schema.ts";
@@ -7,7 +7,7 @@ import { referenceTo } from "./reference.ts";
 import { RESOURCES, SCHEDULING } from "./scheduling-schema.ts";
 import type { FromSchema, InputOf, Rule, Schema } from "./schema.ts";
 import { SERVER } from "./server-schema.ts";
-import { OUTSIDE_SAYS_TLS, SERVICE } from "./service-schema.ts";
+import { EXPOSURE_TLS_RULE, SERVICE } from "./service-schema.ts";
 import { STORAGE } from "./storage-schema.ts";
 import { TLS } from "./tls-schema.ts";
 import { TAKE_OVER } from "./takeover-schema.ts";
@@ -112,20 +112,20 @@ const RECOVERY = {
   },
 } as const satisfies Schema;
 
-const QUOTA_FITS: Rule = {
+const QUOTA_LIMIT_RULE: Rule = {
   rule: "!has(self.server.quotaBackendBytes) || !isQuantity(string(self.server.quotaBackendBytes)) || !isQuantity(string(self.storage.size)) || (quantity(string(self.server.quotaBackendBytes)).isGreaterThan(quantity('0')) && !quantity(string(self.server.quotaBackendBytes)).add(quantity(string(self.server.quotaBackendBytes))).isGreaterThan(quantity(string(self.storage.size))))",
   message:
     "server.quotaBackendBytes must be greater than 0 and at most half of storage.size: lower the quota, or increase storage.size",
   fieldPath: ".server.quotaBackendBytes",
 };
 
-const QUOTA_CAN_GROW: Rule = {
+const AUTO_GROW_QUOTA_RULE: Rule = {
   rule: "!has(self.storage.autoGrow) || !has(self.server.quotaBackendBytes)",
   message: "storage.autoGrow keeps the quota at half of the volume: remove server.quotaBackendBytes",
   fieldPath: ".storage.autoGrow",
 };
 
-const FINAL_BACKUP_HAS_A_STORE: Rule = {
+const FINAL_BACKUP_STORE_RULE: Rule = {
   rule: "self.deletionPolicy != 'SnapshotThenDelete' || has(self.finalBackup)",
   message:
     "deletionPolicy SnapshotThenDelete requires a backup store: set spec.finalBackup.storeRef.name, or choose another deletionPolicy",
@@ -187,7 +187,13 @@ export const ETCD_CLUSTER_TEMPLATE = {
       properties: { storeRef: referenceTo("The EtcdBackupStore that stores the final backup.") },
     },
   },
-  "x-kubernetes-validations": [QUOTA_FITS, QUOTA_CAN_GROW, FINAL_BACKUP_HAS_A_STORE, AUTH_HAS_TLS, OUTSIDE_SAYS_TLS],
+  "x-kubernetes-validations": [
+    QUOTA_LIMIT_RULE,
+    AUTO_GROW_QUOTA_RULE,
+    FINAL_BACKUP_STORE_RULE,
+    AUTH_REQUIRES_TLS_RULE,
+    EXPOSURE_TLS_RULE,
+  ],
 } as const satisfies Schema;
 
 /** `EtcdCluster.spec`. */
@@ -205,11 +211,11 @@ export const ETCD_CLUSTER_SPEC = {
     },
   },
   "x-kubernetes-validations": [
-    QUOTA_FITS,
-    QUOTA_CAN_GROW,
-    FINAL_BACKUP_HAS_A_STORE,
-    AUTH_HAS_TLS,
-    OUTSIDE_SAYS_TLS,
+    QUOTA_LIMIT_RULE,
+    AUTO_GROW_QUOTA_RULE,
+    FINAL_BACKUP_STORE_RULE,
+    AUTH_REQUIRES_TLS_RULE,
+    EXPOSURE_TLS_RULE,
     {
       rule: "(has(self.bootstrap) && has(self.bootstrap.restore)) == (has(oldSelf.bootstrap) && has(oldSelf.bootstrap.restore)) && (!has(self.bootstrap) || !has(self.bootstrap.restore) || self.bootstrap.restore == oldSelf.bootstrap.restore)",
       message:

@@ -1,9 +1,9 @@
 import { CONDITIONS } from "./condition.ts";
-import { MAINTENANCE_NOW } from "./maintenance-schema.ts";
+import { MAINTENANCE_STATUS } from "./maintenance-schema.ts";
 import { referenceTo } from "./reference.ts";
 import type { FromSchema, Schema } from "./schema.ts";
 import { count, counter, flag, text, time } from "./status-fields.ts";
-import { TLS_MODE_NOW } from "./tls-schema.ts";
+import { TLS_MODE_STATUS } from "./tls-schema.ts";
 import { TAKE_OVER_STATUS } from "./takeover-schema.ts";
 
 const OPERATION = {
@@ -110,7 +110,7 @@ export const ETCD_CLUSTER_STATUS = {
     autoGrowSize: text(
       "The volume size that spec.storage.autoGrow has reached. It remains when autoGrow is removed, so that new members get volumes of this size.",
     ),
-    maintenance: MAINTENANCE_NOW,
+    maintenance: MAINTENANCE_STATUS,
     clusterID: text("The cluster ID, in hex. Only an in-place restore or a recovery changes it."),
     life: text(
       "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
@@ -155,7 +155,7 @@ export const ETCD_CLUSTER_STATUS = {
       description: "The state of TLS between clients and members.",
       required: ["mode"],
       properties: {
-        mode: TLS_MODE_NOW,
+        mode: TLS_MODE_STATUS,
         plainConnections: counter(
           "In mode Optional, the number of open plaintext client connections, which mode Required would close. Absent unless every member has responded.",
         ),

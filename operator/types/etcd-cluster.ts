@@ -6,10 +6,10 @@ import { AGE, conditionColumn } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
 import { nameRule } from "./name-rule.ts";
 import type { CustomResource } from "./object-meta.ts";
-import { DOWNGRADE_COMES_FIRST } from "./server-schema.ts";
+import { STORAGE_DOWNGRADE_RULE } from "./server-schema.ts";
 import type { Rule } from "./schema.ts";
-import { DATA_FITS, VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
-import { TAKE_OVER_STAYS } from "./takeover-schema.ts";
+import { DATA_FITS_RULE, NO_VOLUME_SHRINK_RULE } from "./storage-schema.ts";
+import { TAKE_OVER_IN_PROGRESS_RULE } from "./takeover-schema.ts";
 
 /**
  * Longest name of a cluster. The StatefulSet controller labels pods with the cluster's name, a dash and a hash of ten
@@ -21,7 +21,7 @@ export const CLUSTER_NAME_MAX = 52;
  * Refuses new clusters only: the API server drops the status of what is created, and gives one by default to what is stored.
  * (`optionalOldSelf` needs Kubernetes 1.30.) The volumes of a deleted cluster can be adopted under no other name than its own.
  */
-const NO_RESERVED_NAME: Rule = {
+const RESERVED_NAME_RULE: Rule = {
   rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))",
   message:
     "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster",
@@ -66,11 +66,11 @@ export const ETCD_CLUSTER: KindDefinition = {
         CLUSTER_NAME_MAX,
         "the names of its pods and Services are derived from it, such as NAME-0 and NAME-client",
       ),
-      TAKE_OVER_STAYS,
-      NO_RESERVED_NAME,
-      VOLUMES_DO_NOT_SHRINK,
-      DATA_FITS,
-      DOWNGRADE_COMES_FIRST,
+      TAKE_OVER_IN_PROGRESS_RULE,
+      RESERVED_NAME_RULE,
+      NO_VOLUME_SHRINK_RULE,
+      DATA_FITS_RULE,
+      STORAGE_DOWNGRADE_RULE,
     ],
   },
   columns: [

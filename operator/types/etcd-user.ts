@@ -158,8 +158,8 @@ export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;
 export type EtcdUser = CustomResource<"EtcdUser", EtcdUserSpec, EtcdUserStatus>;
 
 /** No pattern: an API server that knows no limit for a name would find a long one too costly. */
-const LIKE_CLUSTER_SECRET = clusterSecretNames("", MAX_REPLICAS)
-  .map((ending) => `self.metadata.name.endsWith('${ending}')`)
+const HAS_CLUSTER_SECRET_SUFFIX = clusterSecretNames("", MAX_REPLICAS)
+  .map((suffix) => `self.metadata.name.endsWith('${suffix}')`)
   .join(" || ");
 
 /** The kind as the API server learns it. */
@@ -177,7 +177,7 @@ export const ETCD_USER: KindDefinition = {
       nameRule("EtcdUser", 63, "it is the default user name in etcd"),
       {
         // Only new ones have no status. One that is stored has to be able to lose its finalizer.
-        rule: `has(self.status) || !(${LIKE_CLUSTER_SECRET})`,
+        rule: `has(self.status) || !(${HAS_CLUSTER_SECRET_SUFFIX})`,
         message:
           "the user's Secret would have a name that is reserved for an EtcdCluster's Secrets: choose another metadata.name, and set the user name in spec.name",
       },

@@ -10,6 +10,6 @@ export function hexId(id: bigint): HexId {
 }
 
 /** The id of a hex form; undefined for what is none. */
-export function idOfHex(text: string): bigint | undefined {
+export function parseHexId(text: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }

@@ -1,63 +1,63 @@
 /** What Jobs can fail with, and whether another try may end better although nobody changes anything. */
 const JOB_ERRORS = {
-  StoreUnreachable: "MayPass",
-  StoreRefused: "NeedsPerson",
-  StoreInvalid: "NeedsPerson",
-  StoreFull: "NeedsPerson",
-  StoreFailed: "MayPass",
+  StoreUnreachable: "Transient",
+  StoreRefused: "Permanent",
+  StoreInvalid: "Permanent",
+  StoreFull: "Permanent",
+  StoreFailed: "Transient",
   /** A Secret or ConfigMap that the store names and that is not there yet. */
-  ReferenceNotFound: "MayPass",
-  BackupNotFound: "NeedsPerson",
-  BackupExists: "NeedsPerson",
+  ReferenceNotFound: "Transient",
+  BackupNotFound: "Permanent",
+  BackupExists: "Permanent",
   /** An object is in an archive tier of the store, such as Glacier. */
-  ObjectArchived: "NeedsPerson",
+  ObjectArchived: "Permanent",
   /** In a rehearsal: the archive cannot rebuild the revision that the status offers. */
-  ArchiveBroken: "NeedsPerson",
+  ArchiveBroken: "Permanent",
   /** The archive cannot give the time or revision that was asked for. */
-  TargetNotCovered: "NeedsPerson",
-  NoHealthyMember: "MayPass",
+  TargetNotCovered: "Permanent",
+  NoHealthyMember: "Transient",
   /** A backup that is not what was stored. */
-  Damaged: "NeedsPerson",
+  Damaged: "Permanent",
   /** No backup, or one of another kind. */
-  Foreign: "NeedsPerson",
+  Foreign: "Permanent",
   /** A backup that is encrypted, and no key that opens it. */
-  KeyNotFound: "NeedsPerson",
+  KeyNotFound: "Permanent",
   /** A volume that holds something already. */
-  VolumeOccupied: "NeedsPerson",
+  VolumeOccupied: "Permanent",
   /** A member's volume that a backup is to read, and that holds no data. */
-  VolumeEmpty: "NeedsPerson",
+  VolumeEmpty: "Permanent",
   /** One whose data are damaged. */
-  VolumeUnreadable: "NeedsPerson",
+  VolumeUnreadable: "Permanent",
   /** A disk of the pod that is too small. */
-  NoSpace: "NeedsPerson",
+  NoSpace: "Permanent",
   /** In a rehearsal: the members' memory limit is too small for the backup. */
-  OutOfMemory: "NeedsPerson",
+  OutOfMemory: "Permanent",
   /** In a rehearsal: the member does not serve the restored data. */
-  MemberFailed: "NeedsPerson",
+  MemberFailed: "Permanent",
   /** An external etcd refuses the credentials. */
-  LoginRefused: "NeedsPerson",
+  LoginRefused: "Permanent",
   /** An external etcd's certificate cannot be verified. */
-  CertificateRefused: "NeedsPerson",
+  CertificateRefused: "Permanent",
   /** The Job has moved no data for a long time. */
-  Stalled: "MayPass",
-  InvalidArguments: "NeedsPerson",
-  Unexpected: "MayPass",
+  Stalled: "Transient",
+  InvalidArguments: "Permanent",
+  Unexpected: "Transient",
 } as const;
 
 /** Why a Job has failed, as the reason of a condition. */
 export type JobErrorCode = keyof typeof JOB_ERRORS;
 
 /** Whether another try may end better although nobody changes anything. */
-export function mayPass(code: JobErrorCode): boolean {
-  return JOB_ERRORS[code] === "MayPass";
+export function isTransientJobError(code: JobErrorCode): boolean {
+  return JOB_ERRORS[code] === "Transient";
 }
 
 /** Whether a reason is that of a Job which fails again and again until a person changes something. */
-export function needsPerson(reason: string): boolean {
-  return Object.hasOwn(JOB_ERRORS, reason) && !mayPass(reason as JobErrorCode);
+export function needsManualIntervention(reason: string): boolean {
+  return Object.hasOwn(JOB_ERRORS, reason) && !isTransientJobError(reason as JobErrorCode);
 }
 
 /** Whether a backup that has failed with that reason says that nothing can be had of its volume. */
-export function saysUnreadable(reason: string | undefined): boolean {
+export function isUnreadableReason(reason: string | undefined): boolean {
   return reason === "VolumeEmpty" || reason === "VolumeUnreadable" || reason === "VolumeUnreachable";
 }

@@ -67,9 +67,9 @@ export interface FailedResult {
  * it left none.
  */
 export function parseJobResult(message: string | undefined): JobResult | undefined {
-  const last = message?.trimEnd().split("\n").at(-1) ?? "";
+  const lastLine = message?.trimEnd().split("\n").at(-1) ?? "";
   try {
-    const value: unknown = JSON.parse(last);
+    const value: unknown = JSON.parse(lastLine);
     return typeof value === "object" && value !== null && "ok" in value && typeof value.ok === "boolean"
       ? (value as JobResult)
       : undefined;

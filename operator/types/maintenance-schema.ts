@@ -16,7 +16,7 @@ export const MAINTENANCE = {
 } as const satisfies Schema;
 
 /** `status.maintenance`. */
-export const MAINTENANCE_NOW = {
+export const MAINTENANCE_STATUS = {
   type: "object",
   description: "The maintenance settings in effect.",
   required: ["defragment"],
@@ -24,4 +24,4 @@ export const MAINTENANCE_NOW = {
 } as const satisfies Schema;
 
 /** Whether the operator defragments members and disarms NOSPACE. */
-export type DefragmentMode = FromSchema<typeof MAINTENANCE_NOW>["defragment"];
+export type DefragmentMode = FromSchema<typeof MAINTENANCE_STATUS>["defragment"];

@@ -67,7 +67,7 @@ export function formatManifest(manifest: Manifest): string {
 export type ParsedManifest =
   { readonly kind: "Manifest"; readonly manifest: Manifest } | { readonly kind: "Foreign"; readonly reason: string };
 
-const TEXTS = [
+const STRING_FIELDS = [
   "namespace",
   "clusterName",
   "clusterUID",
@@ -84,9 +84,9 @@ const TEXTS = [
   "completedAt",
   "verifiedAt",
 ] as const;
-const OPTIONAL_TEXTS = ["backupUID", "encryptedFor", "logTrouble", "note"] as const;
-const OPTIONAL_COUNTERS = ["authRevision"] as const;
-const COUNTERS = [
+const OPTIONAL_STRING_FIELDS = ["backupUID", "encryptedFor", "logTrouble", "note"] as const;
+const OPTIONAL_INTEGER_FIELDS = ["authRevision"] as const;
+const INTEGER_FIELDS = [
   "revision",
   "compactRevision",
   "hashKV",
@@ -97,41 +97,50 @@ const COUNTERS = [
   "parts",
 ] as const;
 // A field of one of the lists and not of the type, or the reverse, does not compile.
-type Listed =
-  (typeof TEXTS | typeof OPTIONAL_TEXTS | typeof COUNTERS | typeof OPTIONAL_COUNTERS)[number] | "formatVersion";
-const isComplete: [Exclude<keyof Manifest, Listed>, Exclude<Listed, keyof Manifest>] extends [never, never]
+type ListedField =
+  | (
+      typeof STRING_FIELDS | typeof OPTIONAL_STRING_FIELDS | typeof INTEGER_FIELDS | typeof OPTIONAL_INTEGER_FIELDS
+    )[number]
+  | "formatVersion";
+const areAllFieldsListed: [Exclude<keyof Manifest, ListedField>, Exclude<ListedField, keyof Manifest>] extends [
+  never,
+  never,
+]
   ? true
   : never = true;
 
 /** Reads a manifest; further fields are left out. */
 export function parseManifest(text: string): ParsedManifest {
-  const value = isComplete && objectOf(text);
-  if (!value) return foreign("it is not a JSON object");
+  const value = areAllFieldsListed && parseJsonObject(text);
+  if (!value) return foreignManifest("it is not a JSON object");
   const { formatVersion } = value;
-  if (typeof formatVersion !== "number") return foreign("it has no formatVersion");
+  if (typeof formatVersion !== "number") return foreignManifest("it has no formatVersion");
   if (formatVersion > MANIFEST_FORMAT) {
-    return foreign(
+    return foreignManifest(
       `it has formatVersion ${String(formatVersion)}, written by a newer release; restore it with that release`,
     );
   }
-  const wrong =
-    TEXTS.find((name) => typeof value[name] !== "string") ??
-    COUNTERS.find((name) => !Number.isSafeInteger(value[name]) || Number(value[name]) < -1);
-  if (wrong !== undefined) return foreign(`its field ${wrong} is missing or invalid`);
-  if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return foreign("its field sha256 is missing or invalid");
-  const optional = [
-    ...OPTIONAL_TEXTS.filter((name) => typeof value[name] === "string"),
-    ...OPTIONAL_COUNTERS.filter((name) => Number.isSafeInteger(value[name])),
+  const invalidField =
+    STRING_FIELDS.find((name) => typeof value[name] !== "string") ??
+    INTEGER_FIELDS.find((name) => !Number.isSafeInteger(value[name]) || Number(value[name]) < -1);
+  if (invalidField !== undefined) return foreignManifest(`its field ${invalidField} is missing or invalid`);
+  if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return foreignManifest("its field sha256 is missing or invalid");
+  const optionalFields = [
+    ...OPTIONAL_STRING_FIELDS.filter((name) => typeof value[name] === "string"),
+    ...OPTIONAL_INTEGER_FIELDS.filter((name) => Number.isSafeInteger(value[name])),
   ];
-  const fields = ["formatVersion", ...TEXTS, ...optional, ...COUNTERS].map((name) => [name, value[name]]);
+  const fields = ["formatVersion", ...STRING_FIELDS, ...optionalFields, ...INTEGER_FIELDS].map((name) => [
+    name,
+    value[name],
+  ]);
   return { kind: "Manifest", manifest: Object.fromEntries(fields) as Manifest };
 }
 
-function foreign(reason: string): ParsedManifest {
+function foreignManifest(reason: string): ParsedManifest {
   return { kind: "Foreign", reason };
 }
 
-function objectOf(text: string): Readonly<Record<string, unknown>> | undefined {
+function parseJsonObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" && value !== null && !Array.isArray(value)

@@ -55,7 +55,7 @@ export const FETCH_CONTAINER = "fetch";
 export const ARCHIVE_CONTAINER = "archive";
 
 /** Tells such a Job `status.highestRevision`. Not a flag: the members' image may be older, and would refuse it. */
-export const SEEN_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
+export const HIGHEST_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
 
 /** Annotations that the operator writes. */
 export const ANNOTATIONS = {
@@ -153,7 +153,7 @@ export function memberSecretName(cluster: string, ordinal: number): string {
 }
 
 /** Name of the Certificate that asks cert-manager for a cluster's authority, and of the Secret that it fills. */
-export function issuedAuthorityName(cluster: string): string {
+export function issuedCAName(cluster: string): string {
   return `${memberObjectName(cluster)}-issued`;
 }
 
@@ -161,7 +161,7 @@ export function issuedAuthorityName(cluster: string): string {
 export function clusterSecretNames(cluster: string, size: number): readonly string[] {
   return [
     ...CERTIFICATE_PURPOSES.map((purpose) => certificateSecretName(cluster, purpose)),
-    issuedAuthorityName(cluster),
+    issuedCAName(cluster),
     ...Array.from({ length: size }, (_, ordinal) => memberSecretName(cluster, ordinal)),
   ];
 }
@@ -256,7 +256,7 @@ export function clusterLabels(cluster: string): Readonly<Record<string, string>>
 }
 
 /** Labels as one selector, as the scale subresource and list calls take them. */
-export function selectorText(labels: Readonly<Record<string, string>>): string {
+export function formatLabelSelector(labels: Readonly<Record<string, string>>): string {
   return Object.entries(labels)
     .map(([key, value]) => `${key}=${value}`)
     .join(",");
@@ -305,7 +305,7 @@ export function rehearsalJobName(schedule: string): string {
 }
 
 /** Name of the ConfigMap that also owns a cluster's objects during a takeover. */
-export function anchorName(cluster: string): string {
+export function takeoverAnchorName(cluster: string): string {
   return `${cluster}-takeover`;
 }
 
@@ -315,7 +315,7 @@ export function finalBackupName(cluster: string, clusterUid: string): string {
 }
 
 /** Name of the backup by which the volume of a deleted cluster's member is compared with the others. */
-export function comparedBackupName(cluster: string, clusterUid: string, ordinal: number): string {
+export function comparisonBackupName(cluster: string, clusterUid: string, ordinal: number): string {
   return `${finalBackupName(cluster.slice(0, 37), clusterUid)}-v${String(ordinal)}`;
 }
 

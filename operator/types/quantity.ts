@@ -15,7 +15,7 @@ export const QUANTITY = {
 /** Matches every string that CEL's `isQuantity` accepts, odd ones such as `1.` included. */
 export const QUANTITY_PATTERN = "^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$";
 
-const QUANTITY_FORM = /^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:([KMGTPE]i)|([numkMGTPE])|[eE](-?[0-9]{1,2}))?$/;
+const QUANTITY_REGEXP = /^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:([KMGTPE]i)|([numkMGTPE])|[eE](-?[0-9]{1,2}))?$/;
 
 const FACTORS: Readonly<Record<string, number>> = {
   n: 1e-9,
@@ -40,7 +40,7 @@ const FACTORS: Readonly<Record<string, number>> = {
  * disks up to 8 PiB, which is more than a cluster's volume ever has.
  */
 export function quantityValue(quantity: number | string): number | undefined {
-  const match = QUANTITY_FORM.exec(String(quantity));
+  const match = QUANTITY_REGEXP.exec(String(quantity));
   if (!match) return undefined;
   const [, digits = "", binary, decimal, exponent] = match;
   const factor = FACTORS[binary ?? decimal ?? ""] ?? 10 ** Number(exponent ?? 0);

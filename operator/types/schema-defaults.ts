@@ -12,14 +12,14 @@ export function withDefaults<const S extends Schema>(schema: S, value: InputOf<S
 export function fillDefaults(schema: Schema, value: unknown): unknown {
   if (Array.isArray(value)) return schema.items ? value.map((item) => fillDefaults(schema.items ?? {}, item)) : value;
   if (typeof value !== "object" || value === null) return value;
-  const given = value as { readonly [name: string]: unknown };
-  const all: { [name: string]: unknown } = { ...given };
+  const input = value as { readonly [name: string]: unknown };
+  const result: { [name: string]: unknown } = { ...input };
   for (const [name, property] of Object.entries(schema.properties ?? {})) {
-    const present = given[name] ?? property.default;
-    if (present !== undefined) all[name] = fillDefaults(property, present);
+    const fieldValue = input[name] ?? property.default;
+    if (fieldValue !== undefined) result[name] = fillDefaults(property, fieldValue);
   }
   if (schema.additionalProperties) {
-    for (const [key, item] of Object.entries(given)) all[key] = fillDefaults(schema.additionalProperties, item);
+    for (const [key, item] of Object.entries(input)) result[key] = fillDefaults(schema.additionalProperties, item);
   }
-  return all;
+  return result;
 }

@@ -43,9 +43,9 @@ export type FromSchema<S> = ValueOf<S, "stored">;
 /** An object as a user may write it: fields that have a default may be left out. */
 export type InputOf<S> = ValueOf<S, "written">;
 
-type Form = "stored" | "written";
+type Variant = "stored" | "written";
 
-type ValueOf<S, F extends Form> = S extends { readonly "x-kubernetes-int-or-string": true }
+type ValueOf<S, V extends Variant> = S extends { readonly "x-kubernetes-int-or-string": true }
   ? number | string
   : S extends { readonly enum: readonly (infer Member)[] }
     ? Member
@@ -56,25 +56,25 @@ type ValueOf<S, F extends Form> = S extends { readonly "x-kubernetes-int-or-stri
         : S extends { readonly type: "boolean" }
           ? boolean
           : S extends { readonly type: "array"; readonly items: infer Item }
-            ? readonly ValueOf<Item, F>[]
+            ? readonly ValueOf<Item, V>[]
             : S extends { readonly properties: infer Properties }
-              ? ObjectOf<Properties, RequiredOf<S> | Defaulted<Properties, F>, F>
+              ? ObjectOf<Properties, RequiredKeys<S> | DefaultedKeys<Properties, V>, V>
               : S extends { readonly additionalProperties: infer Value }
-                ? { readonly [key: string]: ValueOf<Value, F> }
+                ? { readonly [key: string]: ValueOf<Value, V> }
                 : never;
 
-type RequiredOf<S> = S extends { readonly required: readonly (infer Name)[] } ? Name : never;
+type RequiredKeys<S> = S extends { readonly required: readonly (infer Name)[] } ? Name : never;
 
-type Defaulted<Properties, F extends Form> = F extends "stored"
+type DefaultedKeys<Properties, V extends Variant> = V extends "stored"
   ? {
       [Name in keyof Properties]: Properties[Name] extends { readonly default: unknown } ? Name : never;
     }[keyof Properties]
   : never;
 
 /** One flat object type, so that editors and errors show fields instead of an intersection. */
-type ObjectOf<Properties, Present, F extends Form> = Flat<
-  { readonly [Name in keyof Properties as Name extends Present ? Name : never]: ValueOf<Properties[Name], F> } & {
-    readonly [Name in keyof Properties as Name extends Present ? never : Name]?: ValueOf<Properties[Name], F>;
+type ObjectOf<Properties, PresentKeys, V extends Variant> = Flat<
+  { readonly [Name in keyof Properties as Name extends PresentKeys ? Name : never]: ValueOf<Properties[Name], V> } & {
+    readonly [Name in keyof Properties as Name extends PresentKeys ? never : Name]?: ValueOf<Properties[Name], V>;
   }
 >;
 

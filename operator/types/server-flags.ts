@@ -1,7 +1,7 @@
 import type { Schema } from "./schema.ts";
 
 /** Flags of the server that have a field in the spec, and that field. */
-const FLAGS_WITH_A_FIELD = {
+const SPEC_FIELD_BY_FLAG = {
   "heartbeat-interval": "spec.server.heartbeatInterval",
   "election-timeout": "spec.server.electionTimeout",
   "quota-backend-bytes": "spec.server.quotaBackendBytes",
@@ -37,9 +37,9 @@ const OPERATOR_FLAG_PREFIXES = ["discovery", "peer-", "client-", "tls-", "force-
 /** More flags of TLS, which a later version of this API turns on as a whole. */
 const TLS_FLAGS = ["cert-file", "key-file", "trusted-ca-file", "auto-tls", "self-signed-cert-validity"] as const;
 
-const owned = [...OPERATOR_FLAGS, ...TLS_FLAGS].map((flag) => `'${flag}'`).join(", ");
-const prefixes = OPERATOR_FLAG_PREFIXES.map((prefix) => `!self.name.startsWith('${prefix}')`).join(" && ");
-const fields = Object.entries(FLAGS_WITH_A_FIELD)
+const managedFlagList = [...OPERATOR_FLAGS, ...TLS_FLAGS].map((flag) => `'${flag}'`).join(", ");
+const prefixChecks = OPERATOR_FLAG_PREFIXES.map((prefix) => `!self.name.startsWith('${prefix}')`).join(" && ");
+const fieldMapEntries = Object.entries(SPEC_FIELD_BY_FLAG)
   .map(([flag, field]) => `'${flag}': '${field}'`)
   .join(", ");
 
@@ -69,13 +69,13 @@ export const EXTRA_ARGS = {
     },
     "x-kubernetes-validations": [
       {
-        rule: `!(self.name in {${fields}})`,
+        rule: `!(self.name in {${fieldMapEntries}})`,
         message: "this flag has its own field in spec.server: set that field instead",
-        messageExpression: `'--' + self.name + ' has its own field: set ' + {${fields}}[self.name] + ' instead'`,
+        messageExpression: `'--' + self.name + ' has its own field: set ' + {${fieldMapEntries}}[self.name] + ' instead'`,
         fieldPath: ".name",
       },
       {
-        rule: `!(self.name in [${owned}]) && ${prefixes}`,
+        rule: `!(self.name in [${managedFlagList}]) && ${prefixChecks}`,
         message: "this flag is managed by the operator: remove it",
         messageExpression: "'--' + self.name + ' is managed by the operator: remove it'",
         fieldPath: ".name",

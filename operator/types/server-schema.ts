@@ -96,12 +96,12 @@ export const SERVER = {
   ],
 } as const satisfies Schema;
 
-const asks36 = (object: string): string =>
+const requestsEtcd36 = (object: string): string =>
   `(has(${object}.spec.server.compatibility) && ${object}.spec.server.compatibility == 'v3.6')`;
 
 /** A member of 3.6 does not start on data of 3.7. Only a change is refused, so the status can always be written. */
-export const DOWNGRADE_COMES_FIRST = {
-  rule: `!${asks36("self")} || ${asks36("oldSelf")} || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'`,
+export const STORAGE_DOWNGRADE_RULE = {
+  rule: `!${requestsEtcd36("self")} || ${requestsEtcd36("oldSelf")} || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'`,
   message:
     "the storage version is 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0",
   fieldPath: ".spec.server.compatibility",

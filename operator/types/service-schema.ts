@@ -1,26 +1,26 @@
 import type { Rule, Schema } from "./schema.ts";
 
-const LOAD_BALANCER_ONLY: Rule = {
+const LOAD_BALANCER_FIELDS_RULE: Rule = {
   rule: "self.type == 'LoadBalancer' || (!has(self.loadBalancerClass) && !has(self.loadBalancerSourceRanges))",
   message: "loadBalancerClass and loadBalancerSourceRanges require type LoadBalancer",
   fieldPath: ".type",
 };
 
-const OUTSIDE_ONLY: Rule = {
+const EXPOSURE_FIELDS_RULE: Rule = {
   rule: "self.type != 'ClusterIP' || (!has(self.nodePort) && !has(self.externalTrafficPolicy))",
   message: "nodePort and externalTrafficPolicy require type NodePort or LoadBalancer",
   fieldPath: ".type",
 };
 
 /** Kubernetes would refuse it in the Service. */
-const CLASS_STAYS: Rule = {
+const IMMUTABLE_CLASS_RULE: Rule = {
   rule: "self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) ? has(oldSelf.loadBalancerClass) && self.loadBalancerClass == oldSelf.loadBalancerClass : !has(oldSelf.loadBalancerClass))",
   message: "loadBalancerClass is immutable while type is LoadBalancer: set type to ClusterIP first",
   fieldPath: ".loadBalancerClass",
 };
 
 /** Whoever reaches members without TLS may read and change everything; that is to be said, not to happen. */
-export const OUTSIDE_SAYS_TLS: Rule = {
+export const EXPOSURE_TLS_RULE: Rule = {
   rule: "!has(self.service) || self.service.type == 'ClusterIP' || (has(self.tls) && has(self.tls.mode))",
   message:
     "a Service of type NodePort or LoadBalancer requires an explicit tls.mode: set Required, or Disabled to give full access to every client that can reach it",
@@ -79,5 +79,5 @@ export const SERVICE = {
       items: { type: "string", minLength: 1, maxLength: 64 },
     },
   },
-  "x-kubernetes-validations": [LOAD_BALANCER_ONLY, OUTSIDE_ONLY, CLASS_STAYS],
+  "x-kubernetes-validations": [LOAD_BALANCER_FIELDS_RULE, EXPOSURE_FIELDS_RULE, IMMUTABLE_CLASS_RULE],
 } as const satisfies Schema;

@@ -1,14 +1,15 @@
 import { QUANTITY } from "./quantity.ts";
 import type { Rule, Schema } from "./schema.ts";
 
-const renews = (storage: string): string => `(has(${storage}.renewal) && ${storage}.renewal == 'Automatic')`;
+const hasAutomaticRenewal = (storage: string): string =>
+  `(has(${storage}.renewal) && ${storage}.renewal == 'Automatic')`;
 
 /**
  * For the whole object: a size that was asked for and that no volume has got may be taken back. Only a change of the spec is
  * judged, so that a status can always be written. An increase is always accepted, because a volume can be larger than requested.
  */
-export const VOLUMES_DO_NOT_SHRINK: Rule = {
-  rule: `${renews("self.spec.storage")} || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))`,
+export const NO_VOLUME_SHRINK_RULE: Rule = {
+  rule: `${hasAutomaticRenewal("self.spec.storage")} || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))`,
   message:
     "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or set storage.renewal to Automatic to replace the volumes",
   fieldPath: ".spec.storage.size",
@@ -21,8 +22,8 @@ export const VOLUMES_DO_NOT_SHRINK: Rule = {
  * The list of one element parses the quantity once. On Kubernetes 1.29, a quantity inside the loop exceeds the cost budget,
  * and so does `max()` on the result of `map`.
  */
-export const DATA_FITS: Rule = {
-  rule: `!${renews("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))`,
+export const DATA_FITS_RULE: Rule = {
+  rule: `!${hasAutomaticRenewal("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))`,
   message:
     "the data does not fit into storage.size: use at least 2.5 times the dbSizeInUseBytes in status.members, or delete keys and compact first",
   fieldPath: ".spec.storage.size",
@@ -76,13 +77,13 @@ export const STORAGE = {
   "x-kubernetes-validations": [
     {
       // The old value counts too, so that a change that set both fields can be reverted at once.
-      rule: `${renews("self")} || ${renews("oldSelf")} || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')`,
+      rule: `${hasAutomaticRenewal("self")} || ${hasAutomaticRenewal("oldSelf")} || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')`,
       message:
         "storage.storageClassName is immutable: revert the change, or set storage.renewal to Automatic to replace the volumes",
       fieldPath: ".storageClassName",
     },
     {
-      rule: `${renews("self")} || !has(self.generation) || self.generation <= (has(oldSelf.generation) ? oldSelf.generation : 0)`,
+      rule: `${hasAutomaticRenewal("self")} || !has(self.generation) || self.generation <= (has(oldSelf.generation) ? oldSelf.generation : 0)`,
       message: "a higher storage.generation replaces all volumes: set storage.renewal to Automatic to allow that",
       fieldPath: ".generation",
     },

@@ -6,7 +6,7 @@ export const RELATIVE_PATH =
   "self == '' || (!self.startsWith('/') && !self.endsWith('/') && self.matches('^[A-Za-z0-9._/=-]+$') && !self.matches('(^|/)[.]{0,2}(/|$)'))";
 
 /** `caCertificateRef` of an object store. */
-export const AUTHORITY = {
+export const CA_CERTIFICATE_REF = {
   type: "object",
   description:
     "The ConfigMap or Secret whose ca.crt holds the private CA that signed the certificates of the store's servers. If set, no other CA is trusted for this store.",

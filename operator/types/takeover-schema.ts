@@ -52,13 +52,13 @@ export const TAKE_OVER_STATUS = {
   },
 } as const satisfies Schema;
 
-const IS_ASKED = "has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOver)";
+const IS_REQUESTED = "has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOver)";
 const IS_RUNNING =
   "has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])";
 
 /** Changes that would cut this cluster's members off from the etcd's. */
-export const TAKE_OVER_STAYS: Rule = {
-  rule: `!(${IS_RUNNING}) || (${IS_ASKED} && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode != 'Required')`,
+export const TAKE_OVER_IN_PROGRESS_RULE: Rule = {
+  rule: `!(${IS_RUNNING}) || (${IS_REQUESTED} && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode != 'Required')`,
   message:
     "a takeover is in progress: until it has finished or given back, keep bootstrap.takeOver, keep tls.mode at Optional or Disabled, and do not set recovery",
 };

@@ -94,7 +94,7 @@ export const TLS = {
 } as const satisfies Schema;
 
 /** `status.tls.mode`: the same, of all members now. */
-export const TLS_MODE_NOW = {
+export const TLS_MODE_STATUS = {
   ...MODE,
   description:
     "The TLS mode in effect across all members: Disabled while any member does not accept TLS, and Required while any member requires it.",

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { causes } from "../../tools/causes.ts";
+import { errorChainMessages } from "../../tools/causes.ts";
 import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
 import { isTimeJudged } from "../support/time-limit.ts";
@@ -113,5 +113,5 @@ function seconds(sinceMs: number): string {
 }
 
 function textOf(error: unknown): string {
-  return causes(error).join("\n    because: ");
+  return errorChainMessages(error).join("\n    because: ");
 }

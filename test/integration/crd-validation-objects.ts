@@ -149,7 +149,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["StatefulSet with all that a spec can say", statefulSet(rich, PLATFORM, { replicas: 3 })],
     [
       "StatefulSet with TLS",
-      statefulSet(etcdCluster({}, "tls"), PLATFORM, { replicas: 3, settled: { tlsMode: "Optional" } }),
+      statefulSet(etcdCluster({}, "tls"), PLATFORM, { replicas: 3, preserved: { tlsMode: "Optional" } }),
     ],
     ["Job of a restore", restoreJob(plain, restore, PLATFORM)],
     ["headless Service", headlessService(plain)],
@@ -158,7 +158,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["client Service with a load balancer", clientService(etcdCluster({ service: { type: "LoadBalancer" } }))],
     ["client Service that nobody outside reaches any more", clientService(plain)],
     ["client Service with all that a spec can say", clientService(rich)],
-    ["ConfigMap for applications", connectionConfig(plain, { hasTls: true, authority: "a certificate" })],
+    ["ConfigMap for applications", connectionConfig(plain, { hasTls: true, ca: "a certificate" })],
     ["PodDisruptionBudget", budget ?? {}],
     [
       "NetworkPolicy",

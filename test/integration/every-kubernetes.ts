@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { prebuiltBinaries } from "../../tools/go-binaries.ts";
+import { fetchPrebuiltBinaries } from "../../tools/go-binaries.ts";
 import {
   KUBERNETES_MINOR,
   KUBERNETES_MINORS,
@@ -40,7 +40,7 @@ await verdicts.conclude(() => {
 function checkAll(): void {
   for (const minor of KUBERNETES_MINORS) {
     const isRequired = minor === OLDEST_KUBERNETES || minor === NEWEST_KUBERNETES_MINOR;
-    if (!isRequired && !prebuiltBinaries(kubernetesModule(minor))) {
+    if (!isRequired && !fetchPrebuiltBinaries(kubernetesModule(minor))) {
       console.log(`skip Kubernetes ${minor}: neither a download nor conda-forge has it`);
       continue;
     }

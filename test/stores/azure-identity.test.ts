@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { sourceOf } from "../../operator/backup/object-store.ts";
+import { bytesSource } from "../../operator/backup/object-store.ts";
 import { openStore } from "../../operator/backup/open-store.ts";
 import { AZURE_ACCOUNT, startAzurite } from "../support/azurite.ts";
 import { TestAuthority, type CertificateFiles } from "../support/certificates.ts";
@@ -70,7 +70,7 @@ test("a Job exchanges its ServiceAccount's token for access, and reports a refus
   };
 
   const store = await open("backups", "of-the-pod");
-  await store.put("k", sourceOf(Buffer.from("hello")));
+  await store.put("k", bytesSource(Buffer.from("hello")));
   expect(Buffer.from(await store.read("k", 0, 5)).toString()).toBe("hello");
   expect(entra.forms).toMatchObject([
     { client_id: "backups", scope: expect.stringContaining("https://storage.azure.com/.default") },

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { sourceOf, type ObjectStore } from "../../operator/backup/object-store.ts";
+import { bytesSource, type ObjectStore } from "../../operator/backup/object-store.ts";
 import { openStore } from "../../operator/backup/open-store.ts";
 import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../support/azurite.ts";
 import { testWorld } from "../support/job-world.ts";
@@ -83,14 +83,14 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     ["a large object", LARGE, 3],
   ])("%s is stored whole", async (_what, bytes, parts) => {
     const { store } = await open();
-    expect(await store.put("a/b", sourceOf(bytes))).toEqual({ parts });
+    expect(await store.put("a/b", bytesSource(bytes))).toEqual({ parts });
     expect(await store.head("a/b")).toEqual({ key: "a/b", size: bytes.length });
     expect(bytes.equals(await store.read("a/b", 0, bytes.length))).toBe(true);
   });
 
   test("a range that spans two parts is read exactly", async () => {
     const { store } = await open();
-    await store.put("k", sourceOf(LARGE));
+    await store.put("k", bytesSource(LARGE));
     const from = 8 * MEBIBYTE - 5;
     expect(LARGE.subarray(from, from + 10).equals(await store.read("k", from, 10))).toBe(true);
   });
@@ -98,14 +98,14 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
   test("a key with spaces, percent signs and other scripts stays the same key", async () => {
     const { store } = await open();
     const key = "imports/a b+c%41?d=é#.db";
-    await store.put(key, sourceOf(HELLO));
+    await store.put(key, bytesSource(HELLO));
     expect(await listed(store)).toEqual([`${key}:5`]);
     expect(HELLO.equals(await store.read(key, 0, 5))).toBe(true);
   });
 
   test("a listing has the objects under its prefix, and a deletion can be repeated", async () => {
     const { store } = await open();
-    for (const key of ["a/1", "a/2/x", "ab", "b/1"]) await store.put(key, sourceOf(HELLO));
+    for (const key of ["a/1", "a/2/x", "ab", "b/1"]) await store.put(key, bytesSource(HELLO));
     expect(await listed(store, "a/")).toEqual(["a/1:5", "a/2/x:5"]);
     await store.delete("a/1");
     await store.delete("a/1");
@@ -118,11 +118,11 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     const { store } = await open();
     let rival: Promise<unknown> | undefined;
     const read = async (position: number, length: number) => {
-      await (rival ??= store.put("k", sourceOf(HELLO)));
+      await (rival ??= store.put("k", bytesSource(HELLO)));
       return LARGE.subarray(position, position + length);
     };
     await expect(store.put("k", { size: LARGE.length, read })).rejects.toMatchObject({ fault: "AlreadyExists" });
-    await expect(store.put("k", sourceOf(LARGE))).rejects.toMatchObject({ fault: "AlreadyExists" });
+    await expect(store.put("k", bytesSource(LARGE))).rejects.toMatchObject({ fault: "AlreadyExists" });
     expect(await listed(store)).toEqual(["k:5"]);
   });
 
@@ -133,7 +133,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
         if (connection.sentBytes > 3 * MEBIBYTE && cuts++ === 0) connection.cut();
       },
     });
-    await store.put("k", sourceOf(LARGE));
+    await store.put("k", bytesSource(LARGE));
     expect(lines.filter((line) => /^sending part .*attempt 2/.test(line))).toHaveLength(1);
     expect(LARGE.equals(await store.read("k", 0, LARGE.length))).toBe(true);
   });
@@ -144,13 +144,13 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
         if (sentBytes > 6 * MEBIBYTE) proxy.stop();
       },
     });
-    await expect(store.put("k", sourceOf(LARGE))).rejects.toMatchObject({
+    await expect(store.put("k", bytesSource(LARGE))).rejects.toMatchObject({
       fault: "Unavailable",
       message: expect.stringMatching(/sending part \d of 3 failed \(ECONNREFUSED/),
     });
     const { store: later } = await open({ path });
     expect([await listed(later), await later.head("k")]).toEqual([[], undefined]);
-    await later.put("k", sourceOf(LARGE));
+    await later.put("k", bytesSource(LARGE));
     expect(LARGE.equals(await later.read("k", 0, LARGE.length))).toBe(true);
   });
 
@@ -161,7 +161,7 @@ describe.each(KINDS)("$name", ({ start, keys, wrongKeys, flags, missing }) => {
     const { store, lines } = await open(options);
     const failure = { fault, message: expect.stringMatching(message) };
     await expect(store.head("k")).rejects.toMatchObject(failure);
-    await expect(store.put("k", sourceOf(HELLO))).rejects.toMatchObject(failure);
+    await expect(store.put("k", bytesSource(HELLO))).rejects.toMatchObject(failure);
     await expect(store.read("k", 0, 1)).rejects.toMatchObject(failure);
     await expect(store.delete("k")).rejects.toMatchObject(failure);
     await expect(listed(store)).rejects.toMatchObject(failure);

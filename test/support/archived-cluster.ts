@@ -4,7 +4,7 @@ import { generateIdentity } from "age-encryption";
 import { ArchiveStore } from "../../operator/backup/archive/archive-store.ts";
 import { Archiver } from "../../operator/backup/archive/archiver.ts";
 import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
-import { jobWorld } from "../../operator/backup/job-world.ts";
+import { createJobDependencies } from "../../operator/backup/job-world.ts";
 import { StoreError } from "../../operator/backup/object-store.ts";
 import { takeBackup } from "../../operator/backup/take-backup.ts";
 import { VolumeStore } from "../../operator/backup/volume-store.ts";
@@ -13,7 +13,7 @@ import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
 import { decodeLease } from "../../server/lease/lease-record.ts";
 import { decodeRecord } from "../../server/mvcc/record-codec.ts";
-import { fetchStored } from "../../operator/backup/fetch-stored.ts";
+import { fetchStoredSnapshot } from "../../operator/backup/fetch-stored.ts";
 import { readDatabase } from "../../server/snapshot/snapshot-file.ts";
 import { Cluster } from "./cluster.ts";
 import { atEnd } from "./lifetime.ts";
@@ -46,7 +46,7 @@ export class ArchivedCluster {
   folder = tempFolder();
   root = join(this.folder, "store");
   keyFile = join(this.folder, "key.txt");
-  world = jobWorld(() => {});
+  world = createJobDependencies(() => {});
   store = new TieredStore(this.world.disk, this.root);
   isStoreDown = false;
   #backups = 0;
@@ -76,7 +76,15 @@ export class ArchivedCluster {
       get: (store, name) => (name === "put" ? put : store[name]?.bind?.(store)),
     });
     const store = new ArchiveStore(async () => unreliable, this.keyFile, this.world);
-    const defaults = { timeline: this.timeline, feed, store, periodMs: 50, keepMs: 3_600_000, surveyMs: 200, log() {} };
+    const defaults = {
+      timeline: this.timeline,
+      feed,
+      store,
+      periodMs: 50,
+      keepMs: 3_600_000,
+      scanIntervalMs: 200,
+      log() {},
+    };
     const archiver = new Archiver({ ...defaults, ...options });
     const controller = new AbortController();
     const running = archiver.run(controller.signal).finally(() => feed.close());
@@ -107,21 +115,36 @@ export class ArchivedCluster {
 
   /** Takes a backup from the member, or with `fromArchive` rebuilds one. */
   backUp(fromArchive) {
-    const place = {
+    const location = {
       ...this.timeline,
       backup: `b${++this.#backups}`,
       ...(fromArchive && { clusterUid: "from-archive" }),
     };
     const { clientUrl: endpoint, peerUrl } = this.cluster.member(0);
-    const { store, keyFile, world, folder: workFolder } = this;
-    return takeBackup({ place, endpoints: [{ endpoint, peerUrl }], fromArchive, store, keyFile, workFolder, world });
+    const { store, keyFile, world: dependencies, folder: workFolder } = this;
+    return takeBackup({
+      location,
+      endpoints: [{ endpoint, peerUrl }],
+      fromArchive,
+      store,
+      keyFile,
+      workFolder,
+      dependencies,
+    });
   }
 
   /** The live keys and the leases of a stored snapshot, which is left in `path`. */
   async contentOf({ key, sizeBytes }, path = join(this.folder, "read.db")) {
-    const { store, keyFile, world } = this;
-    await fetchStored({ store, object: { key, size: sizeBytes }, path, expected: { name: key }, keyFile, world });
-    const file = await world.disk.open(path, "read");
+    const { store, keyFile, world: dependencies } = this;
+    await fetchStoredSnapshot({
+      store,
+      object: { key, size: sizeBytes },
+      path,
+      expected: { name: key },
+      keyFile,
+      dependencies,
+    });
+    const file = await dependencies.disk.open(path, "read");
     const rows = (await Array.fromAsync(readDatabase(file))).flat();
     await file.close();
     const kvs = rows

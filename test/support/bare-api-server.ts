@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { releasedEtcdBinaries } from "../../tools/etcd-binaries.ts";
-import { KUBERNETES_MINOR, kubernetesBinaryOf } from "../../tools/kubernetes/binaries.ts";
+import { KUBERNETES_MINOR, kubernetesBinaryForVersion } from "../../tools/kubernetes/binaries.ts";
 import { freePorts } from "./free-ports.ts";
 import { waitUntil } from "./wait-until.ts";
 
@@ -35,8 +35,8 @@ export class BareApiServer {
 
   static async start(minor = KUBERNETES_MINOR): Promise<BareApiServer> {
     const bin = releasedEtcdBinaries();
-    const apiServer = kubernetesBinaryOf(minor, "kube-apiserver");
-    const kubectl = kubernetesBinaryOf(minor, "kubectl");
+    const apiServer = kubernetesBinaryForVersion(minor, "kube-apiserver");
+    const kubectl = kubernetesBinaryForVersion(minor, "kubectl");
     const folder = mkdtempSync(join(tmpdir(), "kvorum-api-server-"));
     const [client = 0, peer = 0, api = 0] = await freePorts(3);
     const store = `http://127.0.0.1:${String(client)}`;

@@ -1,9 +1,11 @@
-import type { JobWorld } from "../../operator/backup/job-world.ts";
+import type { JobDependencies } from "../../operator/backup/job-world.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 
 /** A world for the work of a Job: the real disk with endless room, a clock that goes a second a look, no waiting. */
-export function testWorld(overrides: Partial<JobWorld> = {}): JobWorld & { readonly lines: readonly string[] } {
+export function testWorld(
+  overrides: Partial<JobDependencies> = {},
+): JobDependencies & { readonly lines: readonly string[] } {
   const lines: string[] = [];
   let seconds = 0;
   return {

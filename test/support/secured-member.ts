@@ -21,7 +21,7 @@ export async function clusterSecrets(authority?: SecretData): Promise<SecuredMem
   const nowMs = Date.now();
   const secrets: Partial<Record<CertificatePurpose, SecretData>> = authority ? { Authority: authority } : {};
   for (const wanted of clusterCertificates(etcdCluster()))
-    secrets[wanted.purpose] ??= await issueSecret(wanted, { authority: secrets.Authority, former: undefined, nowMs });
+    secrets[wanted.purpose] ??= await issueSecret(wanted, { caSecret: secrets.Authority, former: undefined, nowMs });
   return secrets as SecuredMember["secrets"];
 }
 

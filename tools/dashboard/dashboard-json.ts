@@ -24,9 +24,9 @@ export function dashboardJson(): string {
   for (const { title, panels } of ROWS) {
     builder.withRow(new dashboard.RowBuilder(title).id(++id));
     for (const panel of panels) {
-      const specific = panel.kind === "stat" ? statPanel(panel) : graphPanel(panel);
+      const panelBuilder = panel.kind === "stat" ? statPanel(panel) : graphPanel(panel);
       builder.withPanel(
-        specific.id(++id).title(panel.title).description(panel.description).unit(panel.unit).datasource(DATASOURCE),
+        panelBuilder.id(++id).title(panel.title).description(panel.description).unit(panel.unit).datasource(DATASOURCE),
       );
     }
   }
@@ -67,14 +67,14 @@ function graphPanel({ queries }: Graph): TimeseriesBuilder {
     .span(8)
     .height(8)
     .min(0)
-    .targets(queries.map((query, at) => target(query, at).range()))
+    .targets(queries.map((query, index) => target(query, index).range()))
     .legend(legend)
     .tooltip(new common.VizTooltipOptionsBuilder().mode(common.TooltipDisplayMode.Multi));
 }
 
-function target({ expr, legend }: Query, at: number): DataqueryBuilder {
+function target({ expr, legend }: Query, index: number): DataqueryBuilder {
   return new DataqueryBuilder()
-    .refId(String.fromCodePoint(65 + at))
+    .refId(String.fromCodePoint(65 + index))
     .expr(expr)
     .legendFormat(legend);
 }

@@ -40,9 +40,9 @@ const DAY_SECONDS = 86_400;
 const member = (metric: string): string => `${metric}{${MEMBERS}}`;
 const operator = (metric: string): string => `${metric}{${CLUSTER}}`;
 const rate = (metric: string): string => `rate(${member(metric)}[$__rate_interval])`;
-const perPod = (expr: string, what = ""): Query => ({
+const perPod = (expr: string, legendSuffix = ""): Query => ({
   expr: `sum by (pod) (${expr})`,
-  legend: `{{pod}} ${what}`.trim(),
+  legend: `{{pod}} ${legendSuffix}`.trim(),
 });
 const total = (expr: string, legend: string): Query => ({ expr: `sum(${expr})`, legend });
 const highest = (expr: string, legend: string): Query => ({ expr: `max(${expr})`, legend });

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type, type Program } from "./shell.ts";
+import { runCommand, type Program } from "./shell.ts";
 
 /** What a client needs of the Secret NAME-connection, as files. */
 export class ClientFiles {
@@ -20,7 +20,7 @@ export class ClientFiles {
     for (const file of FILES) {
       const template = `--output=go-template={{index .data "${file}" | base64decode}}`;
       const args = [`--namespace=${namespace}`, "get", "secret", `${cluster}-connection`, template];
-      const text = await type(kubectl, args, { into: file });
+      const text = await runCommand(kubectl, args, { outputFile: file });
       writeFileSync(join(folder, file), text, { mode: 0o600 });
     }
     return new ClientFiles(folder);

@@ -3,6 +3,6 @@ import { join } from "node:path";
 import { repositoryRoot } from "../repository-root.ts";
 
 /** An example of the chart. */
-export function example(name: string): string {
+export function readChartExample(name: string): string {
   return readFileSync(join(repositoryRoot, "charts/kvorum/examples", name), "utf8");
 }

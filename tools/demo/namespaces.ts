@@ -1,6 +1,6 @@
 import { stringify } from "yaml";
 import { DemoError } from "./demo-error.ts";
-import { type, type Program } from "./shell.ts";
+import { runCommand, type Program } from "./shell.ts";
 
 const LABEL = "kvorum.io/demo";
 
@@ -12,7 +12,9 @@ export function demoNamespace(name: string): string {
 
 /** Refuses namespaces that exist and that the demo did not create, because `--down` deletes them with all they hold. */
 export async function requireOwnNamespaces(kubectl: Program, names: readonly string[]): Promise<void> {
-  const listed = await type(kubectl, ["get", "namespaces", `--selector=!${LABEL}`, "--output=name"], { isQuiet: true });
+  const listed = await runCommand(kubectl, ["get", "namespaces", `--selector=!${LABEL}`, "--output=name"], {
+    isQuiet: true,
+  });
   const foreign = names.find((name) => listed.split("\n").includes(`namespace/${name}`));
   if (foreign === undefined) return;
   throw new DemoError(

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { DemoError } from "./demo-error.ts";
 import type { Program } from "./shell.ts";
 
-const START_LIMIT_MS = 30_000;
+const START_TIMEOUT_MS = 30_000;
 
 /** `kubectl port-forward` to a Service, on a local port of its own choice. The members' certificates name localhost. */
 export class PortForward {
@@ -16,13 +16,13 @@ export class PortForward {
 
   static start(kubectl: Program, namespace: string, service: string): Promise<PortForward> {
     const args = ["port-forward", `--namespace=${namespace}`, `service/${service}`, ":2379"];
-    console.log(`$ ${[kubectl.shown, ...args].join(" ")} &`);
+    console.log(`$ ${[kubectl.displayName, ...args].join(" ")} &`);
     const child = spawn(kubectl.path, [...(kubectl.args ?? []), ...args], { stdio: ["ignore", "pipe", "pipe"] });
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         child.kill("SIGKILL");
         reject(new DemoError(`kubectl port-forward to service/${service} did not start`));
-      }, START_LIMIT_MS);
+      }, START_TIMEOUT_MS);
       let errors = "";
       child.stderr.on("data", (data: Buffer) => (errors += data.toString()));
       child.stdout.on("data", (data: Buffer) => {

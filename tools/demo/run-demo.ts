@@ -2,16 +2,16 @@ import { delimiter, dirname } from "node:path";
 import { shellQuote } from "../../server/cli/shell-word.ts";
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
-import { example } from "./manifests.ts";
+import { readChartExample } from "./manifests.ts";
 import { demoNamespace, requireOwnNamespaces } from "./namespaces.ts";
 import { PortForward } from "./port-forward.ts";
-import { KVORUM, say, type } from "./shell.ts";
-import { prepareTarget, programsOf, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
+import { KVORUM, printHeading, runCommand } from "./shell.ts";
+import { prepareTarget, programsForContext, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
-const KEYS = 5;
-const WAIT = "--timeout=5m";
+const KEY_COUNT = 5;
+const TIMEOUT_FLAG = "--timeout=5m";
 
 export interface DemoOptions extends TargetOptions {
   readonly namespace: string;
@@ -20,11 +20,11 @@ export interface DemoOptions extends TargetOptions {
 /** The whole demo; what it makes stays until `tearDown`. */
 export async function runDemo(options: DemoOptions): Promise<void> {
   if (options.context !== undefined)
-    await requireOwnNamespaces(programsOf(options.context).kubectl, namespacesOf(options));
+    await requireOwnNamespaces(programsForContext(options.context).kubectl, demoNamespaces(options));
   const target = await prepareTarget(options);
   const demo = new Demo(target, options.namespace);
   await demo.install();
-  await demo.cluster();
+  await demo.createCluster();
   await demo.write();
   await demo.undo();
   await demo.scale();
@@ -32,12 +32,20 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   await demo.backUp();
   await demo.restore();
   await demo.status();
-  const own = options.context === undefined ? [] : [`--context=${options.context}`, `--namespace=${options.namespace}`];
+  const teardownFlags =
+    options.context === undefined ? [] : [`--context=${options.context}`, `--namespace=${options.namespace}`];
   const kubeconfig = options.context === undefined ? [`--kubeconfig=${process.env["KUBECONFIG"] ?? ""}`] : [];
-  const look = [target.kubectl.path, ...kubeconfig, ...(target.kubectl.args ?? []), `--namespace=${options.namespace}`];
-  say("Done");
-  console.log(`Look around:\n  ${look.map(shellQuote).join(" ")} get kvorum,pods`);
-  console.log(`Remove the demo:\n  ${[KVORUM.shown, "demo", "--down", ...own.map(shellQuote)].join(" ")}`);
+  const kubectlCommand = [
+    target.kubectl.path,
+    ...kubeconfig,
+    ...(target.kubectl.args ?? []),
+    `--namespace=${options.namespace}`,
+  ];
+  printHeading("Done");
+  console.log(`Look around:\n  ${kubectlCommand.map(shellQuote).join(" ")} get kvorum,pods`);
+  console.log(
+    `Remove the demo:\n  ${[KVORUM.displayName, "demo", "--down", ...teardownFlags.map(shellQuote)].join(" ")}`,
+  );
 }
 
 /** Removes all that the demo has made: clusters first, so that their operator still looks after them. */
@@ -46,25 +54,25 @@ export async function tearDown(options: DemoOptions): Promise<void> {
     await removeThrowaway(options);
     return;
   }
-  const { kubectl, helm } = programsOf(options.context);
-  await requireOwnNamespaces(kubectl, namespacesOf(options));
-  const ask = async (...args: readonly string[]) =>
-    (await type(kubectl, [...args, "--output=name"], { isQuiet: true })).trim();
-  if ((await ask("get", "crd", ...CRDS, "--ignore-not-found")) !== "") {
-    await type(kubectl, ["delete", "kvorum", "--all", `--namespace=${options.namespace}`, WAIT]);
-    const others = await ask("get", "kvorum", "--all-namespaces");
+  const { kubectl, helm } = programsForContext(options.context);
+  await requireOwnNamespaces(kubectl, demoNamespaces(options));
+  const listNames = async (...args: readonly string[]) =>
+    (await runCommand(kubectl, [...args, "--output=name"], { isQuiet: true })).trim();
+  if ((await listNames("get", "crd", ...CRDS, "--ignore-not-found")) !== "") {
+    await runCommand(kubectl, ["delete", "kvorum", "--all", `--namespace=${options.namespace}`, TIMEOUT_FLAG]);
+    const others = await listNames("get", "kvorum", "--all-namespaces");
     if (others !== "")
       throw new DemoError(
         `the operator and its CRDs were not removed, because these objects in other namespaces need them:\n${others}`,
       );
   }
-  await type(helm, ["uninstall", RELEASE, `--namespace=${OPERATOR_NAMESPACE}`, "--ignore-not-found", "--wait"]);
-  await type(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", WAIT]);
-  await type(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", WAIT]);
-  await type(kubectl, ["delete", "crd", ...CRDS, "--ignore-not-found", WAIT]);
+  await runCommand(helm, ["uninstall", RELEASE, `--namespace=${OPERATOR_NAMESPACE}`, "--ignore-not-found", "--wait"]);
+  await runCommand(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", TIMEOUT_FLAG]);
+  await runCommand(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", TIMEOUT_FLAG]);
+  await runCommand(kubectl, ["delete", "crd", ...CRDS, "--ignore-not-found", TIMEOUT_FLAG]);
 }
 
-function namespacesOf({ namespace }: DemoOptions): readonly string[] {
+function demoNamespaces({ namespace }: DemoOptions): readonly string[] {
   return [OPERATOR_NAMESPACE, namespace];
 }
 
@@ -87,12 +95,12 @@ class Demo {
   }
 
   async install(): Promise<void> {
-    say("Install the operator with Helm");
+    printHeading("Install the operator with Helm");
     const input = [OPERATOR_NAMESPACE, this.#namespace].map(demoNamespace).join("---\n");
-    await type(this.#target.kubectl, ["apply", "-f", "-"], { input });
+    await runCommand(this.#target.kubectl, ["apply", "-f", "-"], { input });
     const { image, imageId, pullPolicy } = this.#target;
     const colon = image.lastIndexOf(":");
-    await type(this.#target.helm, [
+    await runCommand(this.#target.helm, [
       "upgrade",
       "--install",
       RELEASE,
@@ -102,28 +110,28 @@ class Demo {
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=${pullPolicy}`,
       ...(imageId === undefined ? [] : [`--set-string=podAnnotations.image-built=${imageId}`]),
       "--wait",
-      WAIT,
+      TIMEOUT_FLAG,
     ]);
   }
 
-  async cluster(): Promise<void> {
-    say("Create a cluster of three members");
-    await this.#kubectl(["apply", "-f", "-"], this.#ofOurImage(example("cluster.yaml")));
-    await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", WAIT]);
-    await this.#voters("example", 3);
+  async createCluster(): Promise<void> {
+    printHeading("Create a cluster of three members");
+    await this.#kubectl(["apply", "-f", "-"], this.#withPullPolicy(readChartExample("cluster.yaml")));
+    await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", TIMEOUT_FLAG]);
+    await this.#waitForVoters("example", 3);
     await this.#kubectl(["get", "etcdcluster,pods,pvc"]);
   }
 
   async write(): Promise<void> {
-    say("Write some keys");
+    printHeading("Write some keys");
     await this.#withClient("example", async (kvorum) => {
-      for (let n = 1; n <= KEYS; n++) await kvorum(["put", `demo/${String(n)}`, `value ${String(n)}`]);
+      for (let n = 1; n <= KEY_COUNT; n++) await kvorum(["put", `demo/${String(n)}`, `value ${String(n)}`]);
       await kvorum(["get", "--prefix", "demo/"]);
     });
   }
 
   async undo(): Promise<void> {
-    say("Delete the keys by mistake, and bring them back");
+    printHeading("Delete the keys by mistake, and bring them back");
     await this.#withClient("example", async (kvorum) => {
       const [headings = "", row = ""] = (await kvorum(["status"])).split("\n");
       const revision = Number.parseInt(row.slice(headings.indexOf("REVISION")), 10);
@@ -135,48 +143,48 @@ class Demo {
 
   async scale(): Promise<void> {
     for (const replicas of [1, 3, 5, 3]) {
-      say(`Scale to ${String(replicas)}, one member at a time`);
+      printHeading(`Scale to ${String(replicas)}, one member at a time`);
       await this.#kubectl(["scale", "etcdcluster", "example", `--replicas=${String(replicas)}`]);
-      await this.#voters("example", replicas);
+      await this.#waitForVoters("example", replicas);
       await this.#kubectl(["get", "etcdcluster", "example"]);
     }
     await this.#kubectl(["events", "--for=etcdcluster/example"]);
   }
 
   async deletePod(): Promise<void> {
-    say("Delete a pod: the member restarts with its data");
+    printHeading("Delete a pod: the member restarts with its data");
     await this.#kubectl(["delete", "pod", "example-0"]);
-    await this.#kubectl(["wait", "--for=condition=Ready", "pod/example-0", WAIT]);
-    await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", WAIT]);
+    await this.#kubectl(["wait", "--for=condition=Ready", "pod/example-0", TIMEOUT_FLAG]);
+    await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", TIMEOUT_FLAG]);
   }
 
   async backUp(): Promise<void> {
-    say("Back up to a volume");
-    await this.#kubectl(["apply", "-f", "-"], example("backup-store-volume.yaml"));
-    await this.#kubectl(["apply", "-f", "-"], example("backup.yaml").replace("name: s3", "name: volume"));
-    await this.#kubectl(["wait", "--for=condition=Verified", "etcdbackup/before-upgrade", WAIT]);
+    printHeading("Back up to a volume");
+    await this.#kubectl(["apply", "-f", "-"], readChartExample("backup-store-volume.yaml"));
+    await this.#kubectl(["apply", "-f", "-"], readChartExample("backup.yaml").replace("name: s3", "name: volume"));
+    await this.#kubectl(["wait", "--for=condition=Verified", "etcdbackup/before-upgrade", TIMEOUT_FLAG]);
     await this.#kubectl(["get", "etcdbackup", "before-upgrade", "-o", "yaml"]);
   }
 
   async restore(): Promise<void> {
-    say("Restore the backup into a second cluster");
-    await this.#kubectl(["apply", "-f", "-"], this.#ofOurImage(example("restore.yaml")));
-    await this.#kubectl(["wait", "--for=condition=Complete", "etcdrestore/copy-of-example", WAIT]);
-    await this.#voters("copy", 3);
-    say("Compare the two clusters");
+    printHeading("Restore the backup into a second cluster");
+    await this.#kubectl(["apply", "-f", "-"], this.#withPullPolicy(readChartExample("restore.yaml")));
+    await this.#kubectl(["wait", "--for=condition=Complete", "etcdrestore/copy-of-example", TIMEOUT_FLAG]);
+    await this.#waitForVoters("copy", 3);
+    printHeading("Compare the two clusters");
     const keys: string[] = [];
     for (const cluster of ["example", "copy"]) {
       await this.#withClient(cluster, async (kvorum) => {
         keys.push(await kvorum(["get", "--prefix", "demo/"]));
       });
     }
-    if (keys[0] !== keys[1] || !keys[0]?.includes(`value ${String(KEYS)}`))
+    if (keys[0] !== keys[1] || !keys[0]?.includes(`value ${String(KEY_COUNT)}`))
       throw new DemoError("the restored cluster's data differs from the original's");
-    console.log(`${String(KEYS)} of ${String(KEYS)} keys are equal`);
+    console.log(`${String(KEY_COUNT)} of ${String(KEY_COUNT)} keys are equal`);
   }
 
   async status(): Promise<void> {
-    say("Look at the cluster with the kubectl plugin");
+    printHeading("Look at the cluster with the kubectl plugin");
     await this.#plugin(["status", "example"]);
   }
 
@@ -185,29 +193,43 @@ class Demo {
     // kubectl finds a plugin on the PATH, and takes no flag before the plugin's name.
     const PATH = [dirname(KVORUM.path), dirname(kubectl.path), process.env["PATH"] ?? ""].join(delimiter);
     const args = ["kvorum", ...command, `--namespace=${this.#namespace}`, ...(kubectl.args ?? [])];
-    await type({ ...kubectl, args: [] }, args, { env: { PATH } });
+    await runCommand({ ...kubectl, args: [] }, args, { env: { PATH } });
   }
 
   /** All members vote, and no more pods than that are there. */
-  async #voters(cluster: string, count: number): Promise<void> {
-    await this.#kubectl(["wait", `--for=jsonpath={.status.voters}=${String(count)}`, `etcdcluster/${cluster}`, WAIT]);
+  async #waitForVoters(cluster: string, count: number): Promise<void> {
+    await this.#kubectl([
+      "wait",
+      `--for=jsonpath={.status.voters}=${String(count)}`,
+      `etcdcluster/${cluster}`,
+      TIMEOUT_FLAG,
+    ]);
     await this.#kubectl([
       "wait",
       `--for=jsonpath={.status.readyReplicas}=${String(count)}`,
       `etcdcluster/${cluster}`,
-      WAIT,
+      TIMEOUT_FLAG,
     ]);
-    await this.#kubectl(["wait", `--for=jsonpath={.status.replicas}=${String(count)}`, `etcdcluster/${cluster}`, WAIT]);
+    await this.#kubectl([
+      "wait",
+      `--for=jsonpath={.status.replicas}=${String(count)}`,
+      `etcdcluster/${cluster}`,
+      TIMEOUT_FLAG,
+    ]);
   }
 
   /** The examples run the operator's own image; on a node that must not pull, they have to say so. */
-  #ofOurImage(yaml: string): string {
+  #withPullPolicy(yaml: string): string {
     if (this.#target.pullPolicy !== "Never") return yaml;
     return yaml.replaceAll(/^( *)replicas: /gm, "$1image:\n$1  pullPolicy: Never\n$1replicas: ");
   }
 
   async #kubectl(args: readonly string[], input?: string): Promise<void> {
-    await type(this.#target.kubectl, [`--namespace=${this.#namespace}`, ...args], input === undefined ? {} : { input });
+    await runCommand(
+      this.#target.kubectl,
+      [`--namespace=${this.#namespace}`, ...args],
+      input === undefined ? {} : { input },
+    );
   }
 
   async #withClient(
@@ -220,7 +242,7 @@ class Demo {
       const env = { ETCDCTL_ENDPOINTS: forward.endpoint, ...files.env };
       console.log("$ export ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=tls.crt ETCDCTL_KEY=tls.key");
       console.log(`$ export ETCDCTL_ENDPOINTS=${forward.endpoint}`);
-      await work((args) => type({ ...KVORUM, shown: "kvorum" }, args, { env }));
+      await work((args) => runCommand({ ...KVORUM, displayName: "kvorum" }, args, { env }));
     } finally {
       forward.stop();
       files.remove();

@@ -5,32 +5,32 @@ import { repositoryRoot } from "../repository-root.ts";
 import { DemoError } from "./demo-error.ts";
 
 /** Longer than any step of the demo takes on a slow machine. */
-const COMMAND_LIMIT_MS = 15 * 60_000;
+const COMMAND_TIMEOUT_MS = 15 * 60_000;
 
 /** A program as it is shown and where it is. */
 export interface Program {
-  readonly shown: string;
+  readonly displayName: string;
   readonly path: string;
   readonly args?: readonly string[];
 }
 
 /** This package's own command. `kvorum demo` says in the variable how the user can type it. */
 export const KVORUM: Program = {
-  shown: process.env["KVORUM_COMMAND"] ?? join(repositoryRoot, "dist/bin/kvorum"),
+  displayName: process.env["KVORUM_COMMAND"] ?? join(repositoryRoot, "dist/bin/kvorum"),
   path: join(repositoryRoot, "dist/bin/kvorum"),
 };
 
 const startMs = performance.now();
 
 /** How the demo shows where it is: since its start, in minutes and seconds. */
-function clock(): string {
+function formatElapsed(): string {
   const seconds = Math.floor((performance.now() - startMs) / 1000);
   return `${String(Math.floor(seconds / 60)).padStart(2, "0")}:${String(seconds % 60).padStart(2, "0")}`;
 }
 
 /** Announces a part of the demo. */
-export function say(text: string): void {
-  console.log(`\n[${clock()}] ${text}`);
+export function printHeading(text: string): void {
+  console.log(`\n[${formatElapsed()}] ${text}`);
 }
 
 /** What a command is run with beside its arguments. */
@@ -40,24 +40,27 @@ export interface CommandOptions {
   /** Neither the command nor its output is shown. */
   readonly isQuiet?: boolean;
   /** The file that its output is for, which is not shown then. */
-  readonly into?: string;
+  readonly outputFile?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Prints a command as a user would type it, runs it, shows what it prints, and returns that. */
-export async function type(
+export async function runCommand(
   program: Program,
   args: readonly string[],
-  { input, isQuiet = false, into, env = {} }: CommandOptions = {},
+  { input, isQuiet = false, outputFile, env = {} }: CommandOptions = {},
 ): Promise<string> {
-  const line = [...[program.shown, ...args].map(shellQuote), ...(into === undefined ? [] : [`> ${into}`])].join(" ");
+  const line = [
+    ...[program.displayName, ...args].map(shellQuote),
+    ...(outputFile === undefined ? [] : [`> ${outputFile}`]),
+  ].join(" ");
   if (!isQuiet) console.log(`$ ${line}${input === undefined ? "" : ` <<'EOF'\n${input.trimEnd()}\nEOF`}`);
   const child = spawn(program.path, [...(program.args ?? []), ...args], {
     // Paths of the repository are shown, and typed, from its root on.
     cwd: repositoryRoot,
     stdio: ["pipe", "pipe", "pipe"],
     env: { ...process.env, ...env },
-    timeout: COMMAND_LIMIT_MS,
+    timeout: COMMAND_TIMEOUT_MS,
   });
   // A program that ends without reading it says why by its exit code.
   child.stdin.on("error", () => {}).end(input);
@@ -65,7 +68,7 @@ export async function type(
   let errors = "";
   child.stdout.on("data", (data: Buffer) => {
     output += data.toString();
-    if (!isQuiet && into === undefined) process.stdout.write(data);
+    if (!isQuiet && outputFile === undefined) process.stdout.write(data);
   });
   child.stderr.on("data", (data: Buffer) => {
     errors += data.toString();

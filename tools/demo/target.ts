@@ -4,11 +4,11 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { shellQuote } from "../../server/cli/shell-word.ts";
 import { kubernetesBinary, useQuickestKubernetes } from "../kubernetes/binaries.ts";
-import { chooseHost, namedHost, type Host } from "./choose-host.ts";
+import { chooseHost, parseHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
 import { imageContextFolder, writeImageContext } from "./image-context.ts";
-import { kindDown, kindKubeconfig, kindObstacle, kindUp } from "./kind-cluster.ts";
-import { say, type, type Program } from "./shell.ts";
+import { kindDown, kindKubeconfig, findKindProblem, kindUp } from "./kind-cluster.ts";
+import { printHeading, runCommand, type Program } from "./shell.ts";
 
 /** The Kubernetes that the demo runs on, and with what. */
 export interface Target {
@@ -34,16 +34,16 @@ const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
 
 /** The user's own Kubernetes, or a throwaway one. */
 export async function prepareTarget({ context, image, on }: TargetOptions): Promise<Target> {
-  if (context !== undefined) return ofContext(context, image);
+  if (context !== undefined) return contextTarget(context, image);
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
-  const choice = chooseHost({ wanted: on, kindObstacle: kindObstacle(), isRootOnLinux, isTerminal });
-  const host = choice === "ask" ? await askForHost() : choice;
-  return host === "kind" ? inKind(image) : throwaway(image);
+  const choice = chooseHost({ requested: on, kindUnavailableReason: findKindProblem(), isRootOnLinux, isTerminal });
+  const host = choice === "ask" ? await promptForHost() : choice;
+  return host === "kind" ? startKindTarget(image) : startMachineTarget(image);
 }
 
 /** Removes the throwaway Kubernetes wherever it runs, or only where `--on` says. */
 export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
-  const host = namedHost(on);
+  const host = parseHost(on);
   rmSync(imageContextFolder, { recursive: true, force: true });
   const wasInKind = host !== "machine" && (await kindDown());
   if (host === "machine" || (host === undefined && isRootOnLinux)) {
@@ -53,13 +53,13 @@ export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
     console.log("The demo has no kind cluster. If it runs directly on this machine, repeat this command as root.");
 }
 
-async function askForHost(): Promise<Host> {
+async function promptForHost(): Promise<Host> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   try {
-    const answer = await terminal.question(
+    const reply = await terminal.question(
       "Run Kubernetes in Docker, by kind? If not, it runs right on this machine. [Y/n] ",
     );
-    return /^\s*n/i.test(answer) ? "machine" : "kind";
+    return /^\s*n/i.test(reply) ? "machine" : "kind";
   } catch (error) {
     throw new DemoError("nothing was started", { cause: error });
   } finally {
@@ -67,14 +67,14 @@ async function askForHost(): Promise<Host> {
   }
 }
 
-async function inKind(image: string | undefined): Promise<Target> {
-  say("Start a throwaway Kubernetes cluster with kind");
+async function startKindTarget(image: string | undefined): Promise<Target> {
+  printHeading("Start a throwaway Kubernetes cluster with kind");
   console.log(
     `The demo adds the kind cluster kvorum-demo and the image ${DEV_IMAGE} to Docker. Your kubeconfig stays as it is.`,
   );
   const context = await kindUp();
   useKubeconfig(kindKubeconfig);
-  return ofContext(context, image);
+  return contextTarget(context, image);
 }
 
 function useKubeconfig(path: string): void {
@@ -82,15 +82,16 @@ function useKubeconfig(path: string): void {
   process.env["KUBECONFIG"] = path;
 }
 
-async function throwaway(named: string | undefined): Promise<Target> {
-  say("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
+async function startMachineTarget(requestedImage: string | undefined): Promise<Target> {
+  printHeading("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
   const { hostChanges } = await import("../kubernetes/host-changes.ts");
   console.log(hostChanges());
   useQuickestKubernetes();
   const { builtImageId, loadImage, runningStore, up } = await import("../kubernetes/cluster.ts");
   await up({ store: runningStore() ?? "kvorum" });
-  if (named !== undefined) return { ...(await throwawayPrograms()), image: named, pullPolicy: "IfNotPresent" };
-  say("Build the image from this package's files");
+  if (requestedImage !== undefined)
+    return { ...(await throwawayPrograms()), image: requestedImage, pullPolicy: "IfNotPresent" };
+  printHeading("Build the image from this package's files");
   const image = await loadImage({ folder: writeImageContext() });
   return { ...(await throwawayPrograms()), image, imageId: builtImageId(), pullPolicy: "Never" };
 }
@@ -99,22 +100,22 @@ async function throwawayPrograms(): Promise<Pick<Target, "kubectl" | "helm">> {
   const { helmPath, kubeconfigPath, kubectlPath } = await import("../kubernetes/cluster.ts");
   useKubeconfig(kubeconfigPath);
   return {
-    kubectl: { shown: "kubectl", path: kubectlPath },
-    helm: { shown: "helm", path: helmPath },
+    kubectl: { displayName: "kubectl", path: kubectlPath },
+    helm: { displayName: "helm", path: helmPath },
   };
 }
 
-async function ofContext(context: string, image: string | undefined): Promise<Target> {
-  const base = programsOf(context);
+async function contextTarget(context: string, image: string | undefined): Promise<Target> {
+  const base = programsForContext(context);
   if (image !== undefined) return { ...base, image, pullPolicy: "IfNotPresent" };
-  return { ...base, image: DEV_IMAGE, imageId: await giveImage(context), pullPolicy: "Never" };
+  return { ...base, image: DEV_IMAGE, imageId: await buildAndLoadImage(context), pullPolicy: "Never" };
 }
 
 /** The user's own kubectl and Helm, or else ours, for one context. */
-export function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
-  if (onPath("kubectl") === undefined) useQuickestKubernetes("kubectl");
-  const kubectl = { shown: "kubectl", path: onPath("kubectl") ?? kubernetesBinary("kubectl") };
-  const helm = { shown: "helm", path: onPath("helm") ?? kubernetesBinary("helm") };
+export function programsForContext(context: string): Pick<Target, "kubectl" | "helm"> {
+  if (findOnPath("kubectl") === undefined) useQuickestKubernetes("kubectl");
+  const kubectl = { displayName: "kubectl", path: findOnPath("kubectl") ?? kubernetesBinary("kubectl") };
+  const helm = { displayName: "helm", path: findOnPath("helm") ?? kubernetesBinary("helm") };
   return {
     kubectl: { ...kubectl, args: [`--context=${context}`] },
     helm: { ...helm, args: [`--kube-context=${context}`] },
@@ -122,7 +123,7 @@ export function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
 }
 
 /** Builds the image by docker and loads it into a kind or minikube cluster; others have to pull one. Gives its id. */
-async function giveImage(context: string): Promise<string> {
+async function buildAndLoadImage(context: string): Promise<string> {
   const folder = writeImageContext();
   const kind = /^kind-(.+)$/.exec(context)?.[1];
   if (kind === undefined && !context.startsWith("minikube")) {
@@ -131,20 +132,21 @@ async function giveImage(context: string): Promise<string> {
         `(docker build --tag REF ${shellQuote(folder)} && docker push REF) and name it with --image REF`,
     );
   }
-  const docker = required("docker", "or name an image with --image REF");
-  await type(docker, ["build", "--tag", DEV_IMAGE, folder]);
-  if (kind !== undefined) await type(required("kind", ""), ["load", "docker-image", DEV_IMAGE, "--name", kind]);
-  else await type(required("minikube", ""), ["image", "load", DEV_IMAGE, "--profile", context]);
-  return (await type(docker, ["image", "inspect", "--format={{.Id}}", DEV_IMAGE], { isQuiet: true })).trim();
+  const docker = requireProgram("docker", "or name an image with --image REF");
+  await runCommand(docker, ["build", "--tag", DEV_IMAGE, folder]);
+  if (kind !== undefined)
+    await runCommand(requireProgram("kind", ""), ["load", "docker-image", DEV_IMAGE, "--name", kind]);
+  else await runCommand(requireProgram("minikube", ""), ["image", "load", DEV_IMAGE, "--profile", context]);
+  return (await runCommand(docker, ["image", "inspect", "--format={{.Id}}", DEV_IMAGE], { isQuiet: true })).trim();
 }
 
-function required(name: string, advice: string): Program {
-  const path = onPath(name);
+function requireProgram(name: string, advice: string): Program {
+  const path = findOnPath(name);
   if (path === undefined) throw new DemoError(`${name} is not on the PATH${advice === "" ? "" : `: ${advice}`}`);
-  return { shown: name, path };
+  return { displayName: name, path };
 }
 
-function onPath(name: string): string | undefined {
+function findOnPath(name: string): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }

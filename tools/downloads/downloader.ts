@@ -4,17 +4,17 @@ import { basename, join } from "node:path";
 import { fileSha256 } from "../file-sha256.ts";
 import type { ReleasedFile } from "./released-file.ts";
 
-const ATTEMPTS_MAX = 3;
-const CONNECT_LIMIT_SECONDS = 5;
+const MAX_ATTEMPTS = 3;
+const CONNECT_TIMEOUT_SECONDS = 5;
 const STALL_LIMIT_SECONDS = 15;
 /** A transfer that is slower than this has stalled. */
 const BYTES_PER_SECOND_MIN = 20_000;
-const TRANSFER_LIMIT_SECONDS = 900;
+const TRANSFER_TIMEOUT_SECONDS = 900;
 const FILE_BYTES_MAX = 1 << 30;
 /** curl's exit codes for a connection that ended early: HTTP/2, partial file, empty reply, send, receive, HTTP/2 stream. */
-const CUT = new Set([16, 18, 52, 55, 56, 92]);
+const INTERRUPTED_EXIT_CODES = new Set([16, 18, 52, 55, 56, 92]);
 /** And for a host that is out of reach: proxy's name, host's name, connect, timeout, handshake, certificate. */
-const OUT_OF_REACH = new Set([5, 6, 7, 28, 35, 60]);
+const UNREACHABLE_EXIT_CODES = new Set([5, 6, 7, 28, 35, 60]);
 
 /** A program cannot be had from its release; there are other ways to get it. */
 export class DownloadError extends Error {}
@@ -28,7 +28,7 @@ export interface DownloaderOptions {
 /** Fetches released programs with curl, which knows the user's proxies and authorities. A host that is out of reach is waited for once. */
 export class Downloader {
   readonly #options: DownloaderOptions;
-  readonly #hostsOutOfReach = new Set<string>();
+  readonly #unreachableHosts = new Set<string>();
 
   constructor(options: DownloaderOptions = {}) {
     this.#options = options;
@@ -38,17 +38,17 @@ export class Downloader {
    * Gives the path of the program in a scratch folder, where an archive stays for its other programs. Nothing is unpacked or
    * made executable before its checksum has matched.
    */
-  program(file: ReleasedFile, folder: string): string {
+  fetchProgram(file: ReleasedFile, folder: string): string {
     const verified = join(folder, basename(file.url));
     if (!existsSync(verified)) this.#fetchVerified(file, verified);
-    const program = file.member === undefined ? verified : unpack(verified, file.member, folder);
+    const program = file.member === undefined ? verified : extract(verified, file.member, folder);
     chmodSync(program, 0o755);
     return program;
   }
 
   #fetchVerified({ url, checksumUrl }: ReleasedFile, path: string): void {
     this.#fetch(checksumUrl, `${path}.sums`);
-    const published = checksumOf(basename(url), readFileSync(`${path}.sums`, "utf8"));
+    const published = findChecksum(basename(url), readFileSync(`${path}.sums`, "utf8"));
     if (published === undefined) throw new DownloadError(`${checksumUrl} has no checksum of ${basename(url)}`);
     this.#fetch(url, `${path}.part`);
     const actual = fileSha256(`${path}.part`);
@@ -58,14 +58,14 @@ export class Downloader {
 
   #fetch(url: string, path: string): void {
     const { host } = new URL(url);
-    if (this.#hostsOutOfReach.has(host)) throw new DownloadError(`${host} is out of reach`);
+    if (this.#unreachableHosts.has(host)) throw new DownloadError(`${host} is out of reach`);
     for (let attempt = 1; ; attempt++) {
       const { status, stdout, stderr, error } = spawnSync("curl", this.#curlArguments(url, path), { encoding: "utf8" });
       if (status === 0) return;
       if (status === null) throw new DownloadError("curl is not installed, or was killed", { cause: error });
-      if (OUT_OF_REACH.has(status)) this.#hostsOutOfReach.add(host);
-      const mayPass = CUT.has(status) || Number(stdout) >= 500;
-      if (!mayPass || attempt === ATTEMPTS_MAX) throw new DownloadError(`${url}: ${stderr.trim()}`);
+      if (UNREACHABLE_EXIT_CODES.has(status)) this.#unreachableHosts.add(host);
+      const isTransient = INTERRUPTED_EXIT_CODES.has(status) || Number(stdout) >= 500;
+      if (!isTransient || attempt === MAX_ATTEMPTS) throw new DownloadError(`${url}: ${stderr.trim()}`);
     }
   }
 
@@ -75,10 +75,10 @@ export class Downloader {
     const settings = {
       // A checksum is worth as much as the connection that it came by: no redirect leads from TLS to plain HTTP.
       "proto-redir": source.startsWith("http://") ? "=http,https" : "=https",
-      "connect-timeout": CONNECT_LIMIT_SECONDS,
+      "connect-timeout": CONNECT_TIMEOUT_SECONDS,
       "speed-limit": BYTES_PER_SECOND_MIN,
       "speed-time": stallLimitSeconds,
-      "max-time": TRANSFER_LIMIT_SECONDS,
+      "max-time": TRANSFER_TIMEOUT_SECONDS,
       "max-filesize": FILE_BYTES_MAX,
       "write-out": "%{http_code}",
       output: path,
@@ -89,7 +89,7 @@ export class Downloader {
   }
 }
 
-function checksumOf(name: string, text: string): string | undefined {
+function findChecksum(name: string, text: string): string | undefined {
   const rows = text
     .trim()
     .split("\n")
@@ -98,7 +98,7 @@ function checksumOf(name: string, text: string): string | undefined {
   return sum !== undefined && /^[\da-f]{64}$/.test(sum) ? sum : undefined;
 }
 
-function unpack(archive: string, member: string, folder: string): string {
+function extract(archive: string, member: string, folder: string): string {
   const { status } = spawnSync("tar", ["--no-same-owner", "-xzf", archive, "-C", folder, member], { stdio: "ignore" });
   const path = join(folder, member);
   if (status !== 0 || !lstatSync(path).isFile())

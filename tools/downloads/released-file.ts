@@ -10,17 +10,17 @@ export interface ReleasedFile {
 }
 
 /** The layout of one release. */
-export type Released = (program: string, architecture: Architecture) => ReleasedFile;
+export type ReleaseLayout = (program: string, architecture: Architecture) => ReleasedFile;
 
 /** Each program by itself, with its checksum beside it. */
-export function kubernetesRelease(version: string): Released {
+export function kubernetesRelease(version: string): ReleaseLayout {
   return (program, architecture) =>
-    withChecksumBeside(`https://dl.k8s.io/release/${version}/bin/linux/${architecture}/${program}`);
+    withChecksumUrl(`https://dl.k8s.io/release/${version}/bin/linux/${architecture}/${program}`);
 }
 
 /** As etcd's scripts/build-binary.sh and scripts/release.sh make it. */
-export function etcdRelease(version: string): Released {
-  const folder = onGitHub("etcd-io/etcd", version);
+export function etcdRelease(version: string): ReleaseLayout {
+  const folder = gitHubReleaseUrl("etcd-io/etcd", version);
   return (program, architecture) => {
     const name = `etcd-${version}-linux-${architecture}`;
     return { url: `${folder}/${name}.tar.gz`, checksumUrl: `${folder}/SHA256SUMS`, member: `${name}/${program}` };
@@ -28,35 +28,35 @@ export function etcdRelease(version: string): Released {
 }
 
 /** As CoreDNS's Makefile.release makes it. */
-export function corednsRelease(version: string): Released {
-  const folder = onGitHub("coredns/coredns", version);
+export function corednsRelease(version: string): ReleaseLayout {
+  const folder = gitHubReleaseUrl("coredns/coredns", version);
   return (program, architecture) => ({
-    ...withChecksumBeside(`${folder}/coredns_${version.slice(1)}_linux_${architecture}.tgz`),
+    ...withChecksumUrl(`${folder}/coredns_${version.slice(1)}_linux_${architecture}.tgz`),
     member: program,
   });
 }
 
 /** As Helm's scripts/get-helm-3 reads it. */
-export function helmRelease(version: string): Released {
+export function helmRelease(version: string): ReleaseLayout {
   return (program, architecture) => ({
-    ...withChecksumBeside(`https://get.helm.sh/helm-${version}-linux-${architecture}.tar.gz`),
+    ...withChecksumUrl(`https://get.helm.sh/helm-${version}-linux-${architecture}.tar.gz`),
     member: `linux-${architecture}/${program}`,
   });
 }
 
 /** As the S3 gateway's .goreleaser.yaml makes it. */
-export function versitygwRelease(version: string): Released {
-  const folder = onGitHub("versity/versitygw", version);
+export function versitygwRelease(version: string): ReleaseLayout {
+  const folder = gitHubReleaseUrl("versity/versitygw", version);
   return (program, architecture) => {
     const name = `versitygw_${version}_Linux_${architecture === "amd64" ? "x86_64" : architecture}`;
     return { url: `${folder}/${name}.tar.gz`, checksumUrl: `${folder}/checksums.txt`, member: `${name}/${program}` };
   };
 }
 
-function onGitHub(repository: string, tag: string): string {
+function gitHubReleaseUrl(repository: string, tag: string): string {
   return `https://github.com/${repository}/releases/download/${tag}`;
 }
 
-function withChecksumBeside(url: string): ReleasedFile {
+function withChecksumUrl(url: string): ReleasedFile {
   return { url, checksumUrl: `${url}.sha256` };
 }

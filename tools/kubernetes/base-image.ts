@@ -11,7 +11,7 @@ import { imageFolder } from "./places.ts";
 export const BASE_IMAGE = "localhost/kvorum-node:26";
 
 const run = promisify(execFile);
-const STEP_LIMIT_MS = 300_000;
+const STEP_TIMEOUT_MS = 300_000;
 const DEBIAN = "bookworm";
 /** What Node needs, and a shell to build in. */
 const PACKAGES = "libstdc++6,libatomic1,netbase,dash,coreutils,findutils";
@@ -27,13 +27,14 @@ RUN mv /usr/local/lib/node_modules/package /usr/local/lib/node_modules/npm && ln
 export async function baseImage(log: (line: string) => void): Promise<string> {
   const stamp = `${DEBIAN} ${PACKAGES} ${NPM} ${process.version}\n${DOCKERFILE}`;
   const stampFile = join(imageFolder, "base.stamp");
-  const isThere = existsSync(stampFile) && readFileSync(stampFile, "utf8") === stamp;
-  if (isThere && (await buildah("images", "--quiet", "--filter", `reference=${BASE_IMAGE}`)) !== "") return BASE_IMAGE;
+  const isCurrent = existsSync(stampFile) && readFileSync(stampFile, "utf8") === stamp;
+  if (isCurrent && (await buildah("images", "--quiet", "--filter", `reference=${BASE_IMAGE}`)) !== "")
+    return BASE_IMAGE;
   log("making the base image: Debian's C++ library and Node");
   const context = join(imageFolder, "base");
   rmSync(context, { recursive: true, force: true });
   mkdirSync(context, { recursive: true });
-  await Promise.all([debian(join(context, "debian.tar")), pack(NPM, context, "npm.tgz")]);
+  await Promise.all([writeDebianRoot(join(context, "debian.tar")), downloadNpmPackage(NPM, context, "npm.tgz")]);
   copyFileSync(process.execPath, join(context, "node"));
   writeFileSync(join(context, "Dockerfile"), DOCKERFILE);
   await buildah("bud", "--quiet", "--tag", BASE_IMAGE, context);
@@ -43,13 +44,13 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
 }
 
 /** The same for another architecture, without npm and with the pinned Node; gives its name. */
-export async function foreignBaseImage(architecture: Architecture): Promise<string> {
+export async function crossBaseImage(architecture: Architecture): Promise<string> {
   const node = `node-linux-${NODE_ARCH[architecture]}`;
   const name = `${BASE_IMAGE}-${architecture}`;
   const context = mkdtempSync(join(imageFolder, "base-"));
   try {
-    await debian(join(context, "debian.tar"), `--architectures=${architecture}`);
-    await pack(`${node}@${NODE_VERSION}`, context, "node.tgz");
+    await writeDebianRoot(join(context, "debian.tar"), `--architectures=${architecture}`);
+    await downloadNpmPackage(`${node}@${NODE_VERSION}`, context, "node.tgz");
     await run("tar", ["--no-same-owner", "-xzf", "node.tgz", "package/bin/node"], { cwd: context });
     writeFileSync(
       join(context, "Dockerfile"),
@@ -62,16 +63,16 @@ export async function foreignBaseImage(architecture: Architecture): Promise<stri
   }
 }
 
-async function debian(archive: string, ...flags: readonly string[]): Promise<void> {
+async function writeDebianRoot(archive: string, ...flags: readonly string[]): Promise<void> {
   await run("mmdebstrap", ["--variant=extract", `--include=${PACKAGES}`, ...flags, DEBIAN, archive], {
-    timeout: STEP_LIMIT_MS,
+    timeout: STEP_TIMEOUT_MS,
   });
 }
 
 /** A package as it is published: those of npm and Node hold all that they need. */
-async function pack(name: string, folder: string, file: string): Promise<void> {
+async function downloadNpmPackage(name: string, folder: string, file: string): Promise<void> {
   const { stdout } = await run("npm", ["pack", "--silent", name, "--pack-destination", folder], {
-    timeout: STEP_LIMIT_MS,
+    timeout: STEP_TIMEOUT_MS,
   });
   copyFileSync(join(folder, stdout.trim()), join(folder, file));
 }

@@ -4,7 +4,7 @@ import {
   goBinaries,
   goBinary,
   hasBinaries,
-  prebuiltBinaries,
+  fetchPrebuiltBinaries,
   programPath,
   type GoModule,
   type GoProgram,
@@ -106,16 +106,16 @@ export function kubernetesBinaries(): string {
  * Selects a Kubernetes that needs no build, if there is one, unless KVORUM_KUBERNETES names a version. Call it before
  * importing `cluster.ts`, whose modules compute their programs' paths when they load.
  */
-export function useQuickestKubernetes(only?: string): void {
+export function useQuickestKubernetes(onlyProgram?: string): void {
   if (process.env["KVORUM_KUBERNETES"] !== undefined) return;
-  const needed = (minor: string): GoModule => {
+  const requiredModule = (minor: string): GoModule => {
     const module = kubernetesModule(minor);
-    return { ...module, builds: module.builds.filter(({ name }) => name === (only ?? name)) };
+    return { ...module, builds: module.builds.filter(({ name }) => name === (onlyProgram ?? name)) };
   };
   const minors = [NEWEST_KUBERNETES_MINOR, NEWEST_ON_CONDA];
   KUBERNETES_MINOR =
-    minors.find((minor) => hasBinaries(needed(minor))) ??
-    minors.find((minor) => prebuiltBinaries(needed(minor))) ??
+    minors.find((minor) => hasBinaries(requiredModule(minor))) ??
+    minors.find((minor) => fetchPrebuiltBinaries(requiredModule(minor))) ??
     NEWEST_KUBERNETES_MINOR;
 }
 
@@ -135,6 +135,6 @@ export function kubernetesBinary(name: string): string {
 }
 
 /** One of Kubernetes' own programs of the given minor version, whatever KVORUM_KUBERNETES says. */
-export function kubernetesBinaryOf(minor: string, name: string): string {
+export function kubernetesBinaryForVersion(minor: string, name: string): string {
   return goBinary([kubernetesModule(minor)], name);
 }

@@ -7,7 +7,7 @@ const DAYS = "365";
 const openssl = (...args: readonly string[]): void => {
   execFileSync("openssl", args, { cwd: pkiFolder, stdio: ["ignore", "ignore", "pipe"] });
 };
-const key = (name: string): readonly string[] => [
+const newKeyFlags = (name: string): readonly string[] => [
   "-newkey",
   "ec",
   "-pkeyopt",
@@ -30,35 +30,35 @@ export type Client = keyof typeof CLIENTS;
 /** Makes the authority, all certificates and kubeconfigs of one cluster. */
 export function makeCertificates(): void {
   mkdirSync(pkiFolder, { recursive: true, mode: 0o700 });
-  openssl("req", "-x509", ...key("ca"), "-days", DAYS, "-subj", "/CN=kvorum-throwaway-ca", "-out", "ca.crt");
+  openssl("req", "-x509", ...newKeyFlags("ca"), "-days", DAYS, "-subj", "/CN=kvorum-throwaway-ca", "-out", "ca.crt");
   openssl("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", "sa.key");
   openssl("pkey", "-in", "sa.key", "-pubout", "-out", "sa.pub");
   const { node, apiService } = addresses;
   const names = ["localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc"].map(
     (name) => `DNS:${name}`,
   );
-  certificate("apiserver", "/CN=kube-apiserver", ["IP:127.0.0.1", `IP:${apiService}`, `IP:${node}`, ...names]);
+  issueCertificate("apiserver", "/CN=kube-apiserver", ["IP:127.0.0.1", `IP:${apiService}`, `IP:${node}`, ...names]);
   for (const client of Object.keys(CLIENTS) as readonly Client[]) {
-    certificate(client, CLIENTS[client], client === "node" ? [`DNS:${nodeName}`, `IP:${node}`] : []);
-    writeFileSync(kubeconfigOf(client), kubeconfig(client), { mode: 0o600 });
+    issueCertificate(client, CLIENTS[client], client === "node" ? [`DNS:${nodeName}`, `IP:${node}`] : []);
+    writeFileSync(clientKubeconfigPath(client), kubeconfig(client), { mode: 0o600 });
   }
 }
 
 /** The kubeconfig of one of them; the administrator's is the one for users. */
-export function kubeconfigOf(client: Client): string {
+export function clientKubeconfigPath(client: Client): string {
   return client === "admin" ? kubeconfigPath : join(pkiFolder, `${client}.kubeconfig`);
 }
 
-function certificate(name: string, subject: string, alternativeNames: readonly string[]): void {
+function issueCertificate(name: string, subject: string, alternativeNames: readonly string[]): void {
   const extensions = ["extendedKeyUsage=clientAuth,serverAuth"];
   if (alternativeNames.length > 0) extensions.push(`subjectAltName=${alternativeNames.join(",")}`);
   writeFileSync(join(pkiFolder, `${name}.ext`), `${extensions.join("\n")}\n`);
-  openssl("req", ...key(name), "-subj", subject, "-out", `${name}.csr`);
+  openssl("req", ...newKeyFlags(name), "-subj", subject, "-out", `${name}.csr`);
   const signer = ["-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-days", DAYS];
   openssl("x509", "-req", "-in", `${name}.csr`, ...signer, "-extfile", `${name}.ext`, "-out", `${name}.crt`);
 }
 
-function data(file: string): string {
+function readBase64(file: string): string {
   return readFileSync(join(pkiFolder, file)).toString("base64");
 }
 
@@ -69,11 +69,14 @@ function kubeconfig(client: Client): string {
     {
       apiVersion: "v1",
       kind: "Config",
-      clusters: [{ name, cluster: { server: apiUrl, "certificate-authority-data": data("ca.crt") } }],
+      clusters: [{ name, cluster: { server: apiUrl, "certificate-authority-data": readBase64("ca.crt") } }],
       users: [
         {
           name: client,
-          user: { "client-certificate-data": data(`${client}.crt`), "client-key-data": data(`${client}.key`) },
+          user: {
+            "client-certificate-data": readBase64(`${client}.crt`),
+            "client-key-data": readBase64(`${client}.key`),
+          },
         },
       ],
       contexts: [{ name, context: { cluster: name, user: client } }],

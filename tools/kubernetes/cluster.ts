@@ -16,7 +16,7 @@ export { addresses, kubeconfigPath, logFolder, nodeName, volumesFolder } from ".
 export { runningStore } from "./running-store.ts";
 export { startClusterProgram, stopClusterProgram } from "./programs.ts";
 export { up, type UpOptions } from "./up.ts";
-export { until } from "./until.ts";
+export { pollUntil } from "./until.ts";
 
 /** Helm 3, of a release that knows the cluster's. */
 export const helmPath = join(binFolder(), "helm");

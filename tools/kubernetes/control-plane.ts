@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { binFolder } from "../go-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { kubernetesPath } from "./binaries.ts";
-import { kubeconfigOf } from "./certificates.ts";
+import { clientKubeconfigPath } from "./certificates.ts";
 import { addresses, pkiFolder, stateFolder } from "./places.ts";
 import type { Program } from "./program.ts";
 
@@ -15,13 +15,13 @@ const pki = (file: string): string => join(pkiFolder, file);
 
 /** The store under the API server. */
 export function storeProgram(store: Store): Program {
-  const ours = join(repositoryRoot, "dist/bin/etcd");
-  if (store === "kvorum" && !existsSync(ours))
+  const kvorumPath = join(repositoryRoot, "dist/bin/etcd");
+  if (store === "kvorum" && !existsSync(kvorumPath))
     throw new Error("dist/bin/etcd is not there: build it with `npm run build`");
   return {
     name: "etcd",
     command: [
-      store === "kvorum" ? ours : join(binFolder(), "etcd"),
+      store === "kvorum" ? kvorumPath : join(binFolder(), "etcd"),
       `--data-dir=${join(stateFolder, "etcd")}`,
       "--listen-client-urls=http://127.0.0.1:2379",
       "--advertise-client-urls=http://127.0.0.1:2379",
@@ -60,7 +60,7 @@ export const controllerManager: Program = {
   name: "kube-controller-manager",
   command: [
     kubernetesPath("kube-controller-manager"),
-    `--kubeconfig=${kubeconfigOf("controller-manager")}`,
+    `--kubeconfig=${clientKubeconfigPath("controller-manager")}`,
     "--use-service-account-credentials",
     `--service-account-private-key-file=${pki("sa.key")}`,
     `--root-ca-file=${pki("ca.crt")}`,
@@ -75,7 +75,7 @@ export const scheduler: Program = {
   name: "kube-scheduler",
   command: [
     kubernetesPath("kube-scheduler"),
-    `--kubeconfig=${kubeconfigOf("scheduler")}`,
+    `--kubeconfig=${clientKubeconfigPath("scheduler")}`,
     "--leader-elect=false",
     "--bind-address=127.0.0.1",
   ],

@@ -13,9 +13,9 @@ import type { Architecture } from "../architecture.ts";
 import { etcdctlBinary } from "../etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { baseImage } from "./base-image.ts";
-import { buildah, forgetManyLayers } from "./buildah.ts";
+import { buildah, clearLayersOverLimit } from "./buildah.ts";
 import { npmSecrets, npmSettings } from "./npm-secrets.ts";
-import { oneAtATime } from "./one-at-a-time.ts";
+import { withFileLock } from "./one-at-a-time.ts";
 import { imageFolder } from "./places.ts";
 import { requirePackages } from "./packages.ts";
 import { requireRootOnLinux } from "./require-root.ts";
@@ -36,19 +36,19 @@ export interface ImageOptions {
 export async function buildImage(options: ImageOptions = {}): Promise<string> {
   requireRootOnLinux();
   requirePackages();
-  return oneAtATime("images", () => build(options));
+  return withFileLock("images", () => build(options));
 }
 
 async function build({ folder = repositoryRoot, log = console.log }: ImageOptions): Promise<string> {
   const startMs = performance.now();
-  forgetManyLayers();
+  clearLayersOverLimit();
   const base = await baseImage(log);
-  const work = mkdtempSync(join(imageFolder, "kvorum-"));
+  const workFolder = mkdtempSync(join(imageFolder, "kvorum-"));
   try {
-    await buildDockerfile(folder, work, [`--build-arg=BASE=${base}`, `--tag=${KVORUM_IMAGE}`]);
-    await writeArchive(work);
+    await buildDockerfile(folder, workFolder, [`--build-arg=BASE=${base}`, `--tag=${KVORUM_IMAGE}`]);
+    await writeArchive(workFolder);
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(workFolder, { recursive: true, force: true });
   }
   log(`built ${KVORUM_IMAGE} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
   return archive;
@@ -57,11 +57,11 @@ async function build({ folder = repositoryRoot, log = console.log }: ImageOption
 /** Builds a checkout's Dockerfile on base images that are there, with the user's npm settings, which are written to `work`. */
 export async function buildDockerfile(
   folder: string,
-  work: string,
+  workFolder: string,
   flags: readonly string[],
   architecture?: Architecture,
 ): Promise<void> {
-  const etcdctl = join(work, "etcdctl");
+  const etcdctl = join(workFolder, "etcdctl");
   mkdirSync(etcdctl, { recursive: true });
   copyFileSync(etcdctlBinary(architecture), join(etcdctl, "etcdctl"));
   const npm = await npmSettings();
@@ -71,7 +71,7 @@ export async function buildDockerfile(
     "--layers",
     "--pull-never",
     `--build-context=etcdctl=${etcdctl}`,
-    ...npmSecrets(work, npm),
+    ...npmSecrets(workFolder, npm),
     // What `npm install` fetched for this checkout is not fetched again; an overlay keeps the user's cache as it is.
     ...(existsSync(cache) ? [`--volume=${cache}:/var/cache/npm:O`] : []),
     ...flags,
@@ -85,11 +85,11 @@ export function builtImageId(): string {
 }
 
 /** Writes the archive, unless it holds this very image. */
-async function writeArchive(work: string): Promise<void> {
+async function writeArchive(workFolder: string): Promise<void> {
   const id = await buildah("images", "--quiet", "--no-trunc", KVORUM_IMAGE);
   if (existsSync(archive) && existsSync(idFile) && readFileSync(idFile, "utf8") === id) return;
-  const fresh = join(work, "image.tar");
-  await buildah("push", KVORUM_IMAGE, `docker-archive:${fresh}:${KVORUM_IMAGE}`);
-  renameSync(fresh, archive);
+  const tempPath = join(workFolder, "image.tar");
+  await buildah("push", KVORUM_IMAGE, `docker-archive:${tempPath}:${KVORUM_IMAGE}`);
+  renameSync(tempPath, archive);
   writeFileSync(idFile, id);
 }

@@ -4,7 +4,7 @@ import { kubernetesPath } from "./binaries.ts";
 import { kubeconfigPath } from "./places.ts";
 
 const run = promisify(execFile);
-const COMMAND_LIMIT_MS = 120_000;
+const COMMAND_TIMEOUT_MS = 120_000;
 const OUTPUT_LIMIT_BYTES = 64 << 20;
 
 /** The kubectl of the cluster's own release. */
@@ -18,7 +18,7 @@ export async function kubectl(...args: readonly string[]): Promise<string> {
 /** The same with a text on its standard input, for `-f -`. */
 export async function kubectlWithInput(input: string, ...args: readonly string[]): Promise<string> {
   const running = run(kubectlPath, [`--kubeconfig=${kubeconfigPath}`, ...args], {
-    timeout: COMMAND_LIMIT_MS,
+    timeout: COMMAND_TIMEOUT_MS,
     maxBuffer: OUTPUT_LIMIT_BYTES,
   });
   running.child.stdin?.end(input);

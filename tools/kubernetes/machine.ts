@@ -3,23 +3,23 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync
 import { join } from "node:path";
 import { PAUSE } from "./packages.ts";
 import { addresses, linkName, logFolder, nodeName, stateFolder } from "./places.ts";
-import { markedProcess, processMark } from "./process-start.ts";
-import { until } from "./until.ts";
+import { pidIfRunning, processIdentity } from "./process-start.ts";
+import { pollUntil } from "./until.ts";
 
 /**
  * The node is a machine made of Linux namespaces: own processes, mounts, network, host name. Whatever runs in it, and
  * every mount, bridge, address and packet filter rule that it makes, ends with its first process, also after a crash.
  */
-const COMMAND_LIMIT_MS = 60_000;
-const START_LIMIT_MS = 60_000;
+const COMMAND_TIMEOUT_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 const pidFile = join(stateFolder, "machine.pid");
 
 /** What the machine has for itself of the folders in which programs leave things. */
-const OWN_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers", "/var/log/pods"] as const;
+const PRIVATE_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers", "/var/log/pods"] as const;
 
 const SETUP = `set -e
 mount --make-rshared /
-for folder in ${OWN_FOLDERS.join(" ")}; do mount -t tmpfs tmpfs "$folder"; done
+for folder in ${PRIVATE_FOLDERS.join(" ")}; do mount -t tmpfs tmpfs "$folder"; done
 hostname ${nodeName}
 ip link set lo up
 exec "$0" "$@"
@@ -32,9 +32,9 @@ export function machinePid(): number | undefined {
 }
 
 /** Makes the machine and its cable to the host. */
-export async function openMachine(): Promise<void> {
-  refuseTakenAddresses();
-  for (const folder of [...OWN_FOLDERS, logFolder]) mkdirSync(folder, { recursive: true });
+export async function startMachine(): Promise<void> {
+  requireFreeAddressRange();
+  for (const folder of [...PRIVATE_FOLDERS, logFolder]) mkdirSync(folder, { recursive: true });
   const namespaces = ["--pid", "--net", "--mount", "--uts", "--ipc", "--mount-proc", "--propagation", "slave"];
   const log = openSync(join(logFolder, "machine.log"), "a");
   const parent = spawn("unshare", [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP, ...PAUSE], {
@@ -44,18 +44,18 @@ export async function openMachine(): Promise<void> {
   closeSync(log);
   parent.unref();
   if (parent.pid === undefined) throw new Error("unshare, of Debian's package util-linux, does not start");
-  writeFileSync(pidFile, processMark(parent.pid) ?? "");
-  connect(await until("the machine's first process runs", START_LIMIT_MS, firstProcess));
+  writeFileSync(pidFile, processIdentity(parent.pid) ?? "");
+  connect(await pollUntil("the machine's first process runs", START_TIMEOUT_MS, readyInitPid));
 }
 
 /** Ends the machine with all that runs in it; gives whether there was one. */
-export async function closeMachine(): Promise<boolean> {
+export async function stopMachine(): Promise<boolean> {
   const parent = parentPid();
   if (parent === undefined) return false;
   const pid = onlyChild(parent);
   process.kill(pid ?? parent, "SIGKILL");
-  await until("the machine ends", COMMAND_LIMIT_MS, () =>
-    parentPid() === undefined && (pid === undefined || processMark(pid) === undefined) ? true : undefined,
+  await pollUntil("the machine ends", COMMAND_TIMEOUT_MS, () =>
+    parentPid() === undefined && (pid === undefined || processIdentity(pid) === undefined) ? true : undefined,
   );
   return true;
 }
@@ -76,7 +76,7 @@ export function runInMachine(...command: readonly string[]): string {
 function run(program: string, ...args: readonly string[]): string {
   return execFileSync(program, args, {
     encoding: "utf8",
-    timeout: COMMAND_LIMIT_MS,
+    timeout: COMMAND_TIMEOUT_MS,
     stdio: ["ignore", "pipe", "pipe"],
   });
 }
@@ -93,15 +93,19 @@ function connect(pid: number): void {
   run("ip", "route", "add", range, "via", node);
 }
 
-function refuseTakenAddresses(): void {
+function requireFreeAddressRange(): void {
   const routes = run("ip", "-4", "route", "show").split("\n");
-  const taken = routes.find((route) => route.startsWith(addresses.rangePrefix) && !route.includes(` dev ${linkName}`));
-  if (taken !== undefined)
-    throw new Error(`this machine has a route into ${addresses.range}, which the cluster needs for itself: ${taken}`);
+  const conflict = routes.find(
+    (route) => route.startsWith(addresses.rangePrefix) && !route.includes(` dev ${linkName}`),
+  );
+  if (conflict !== undefined)
+    throw new Error(
+      `this machine has a route into ${addresses.range}, which the cluster needs for itself: ${conflict}`,
+    );
 }
 
 /** The first process once it has become the program that does nothing: then all is set up. */
-function firstProcess(): number | undefined {
+function readyInitPid(): number | undefined {
   const pid = machinePid();
   if (pid === undefined) throw new Error(`see ${join(logFolder, "machine.log")}`);
   const command = readFileSync(`/proc/${String(pid)}/cmdline`, "utf8").split("\0")[0];
@@ -110,7 +114,7 @@ function firstProcess(): number | undefined {
 
 /** The process that made the namespaces and waits for their end. */
 function parentPid(): number | undefined {
-  return existsSync(pidFile) ? markedProcess(readFileSync(pidFile, "utf8")) : undefined;
+  return existsSync(pidFile) ? pidIfRunning(readFileSync(pidFile, "utf8")) : undefined;
 }
 
 function onlyChild(parent: number): number | undefined {

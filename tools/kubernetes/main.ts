@@ -1,12 +1,12 @@
 import { Command, Option } from "commander";
-import { causes } from "../causes.ts";
+import { errorChainMessages } from "../causes.ts";
 import { down, kubeconfigPath, kubectlPath, loadImage, loadS3Gateway, up } from "./cluster.ts";
 import { STORES, type Store } from "./control-plane.ts";
 import { hostChanges } from "./host-changes.ts";
 import { status } from "./status.ts";
 
 /** `node tools/kubernetes/main.ts`: a Kubernetes to try things on, which goes without a trace. */
-const NEEDS = `
+const HELP_FOOTER = `
 Needs Linux, root and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.37, or the version in
 KVORUM_KUBERNETES. If its release is out of reach, "up" takes it from conda-forge (up to 1.34) or builds it with Go.
 
@@ -23,7 +23,7 @@ Try:
 
 const program = new Command("kubernetes")
   .description("A throwaway Kubernetes on this machine")
-  .addHelpText("after", NEEDS);
+  .addHelpText("after", HELP_FOOTER);
 program
   .command("up")
   .description("start it, or leave the one that runs as it is; ends when pods with claims can run")
@@ -62,6 +62,6 @@ program
 try {
   await program.parseAsync();
 } catch (error) {
-  console.error(causes(error).join("\n  because: "));
+  console.error(errorChainMessages(error).join("\n  because: "));
   process.exitCode = 1;
 }

@@ -1,29 +1,29 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubernetesPath } from "./binaries.ts";
-import { kubeconfigOf } from "./certificates.ts";
+import { clientKubeconfigPath } from "./certificates.ts";
 import { addresses, containerdSocket, logFolder, nodeName, pkiFolder, stateFolder } from "./places.ts";
 import type { Program } from "./program.ts";
 import { PAUSE_IMAGE } from "./program-image.ts";
 
-const inState = (...parts: readonly string[]): string => join(stateFolder, ...parts);
+const statePath = (...segments: readonly string[]): string => join(stateFolder, ...segments);
 const pki = (file: string): string => join(pkiFolder, file);
 
 export const containerd: Program = {
   name: "containerd",
-  command: ["containerd", "--config", inState("containerd", "config.toml")],
+  command: ["containerd", "--config", statePath("containerd", "config.toml")],
 };
 
 export const kubelet: Program = {
   name: "kubelet",
   command: [
     kubernetesPath("kubelet"),
-    `--config=${inState("kubelet.yaml")}`,
-    `--kubeconfig=${kubeconfigOf("node")}`,
+    `--config=${statePath("kubelet.yaml")}`,
+    `--kubeconfig=${clientKubeconfigPath("node")}`,
     `--node-ip=${addresses.node}`,
     `--hostname-override=${nodeName}`,
-    `--root-dir=${inState("kubelet")}`,
-    `--cert-dir=${inState("kubelet", "pki")}`,
+    `--root-dir=${statePath("kubelet")}`,
+    `--cert-dir=${statePath("kubelet", "pki")}`,
   ],
 };
 
@@ -31,7 +31,7 @@ export const kubeProxy: Program = {
   name: "kube-proxy",
   command: [
     kubernetesPath("kube-proxy"),
-    `--kubeconfig=${kubeconfigOf("proxy")}`,
+    `--kubeconfig=${clientKubeconfigPath("proxy")}`,
     `--cluster-cidr=${addresses.pods}`,
     `--hostname-override=${nodeName}`,
     "--proxy-mode=iptables",
@@ -42,18 +42,18 @@ export const kubeProxy: Program = {
 
 /** Writes what containerd, the network of the pods and kubelet are told. */
 export function configureNode(): void {
-  for (const folder of ["containerd", "cni", "kubelet"]) mkdirSync(inState(folder), { recursive: true });
-  writeFileSync(inState("containerd", "config.toml"), containerdConfig());
-  writeFileSync(inState("cni", "10-pods.conflist"), JSON.stringify(podNetwork, undefined, 2));
-  writeFileSync(inState("kubelet.yaml"), JSON.stringify(kubeletConfig(), undefined, 2));
+  for (const folder of ["containerd", "cni", "kubelet"]) mkdirSync(statePath(folder), { recursive: true });
+  writeFileSync(statePath("containerd", "config.toml"), containerdConfig());
+  writeFileSync(statePath("cni", "10-pods.conflist"), JSON.stringify(podNetwork, undefined, 2));
+  writeFileSync(statePath("kubelet.yaml"), JSON.stringify(kubeletConfig(), undefined, 2));
   // Not the host's: its servers may be on a loopback address that means something else in a pod.
-  writeFileSync(inState("resolv.conf"), "nameserver 127.0.0.1\n");
+  writeFileSync(statePath("resolv.conf"), "nameserver 127.0.0.1\n");
 }
 
 function containerdConfig(): string {
   return `version = 2
-root = "${inState("containerd", "root")}"
-state = "${inState("containerd", "state")}"
+root = "${statePath("containerd", "root")}"
+state = "${statePath("containerd", "state")}"
 [grpc]
   address = "${containerdSocket}"
 [plugins."io.containerd.grpc.v1.cri"]
@@ -62,7 +62,7 @@ state = "${inState("containerd", "state")}"
   restrict_oom_score_adj = true
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "/usr/lib/cni"
-    conf_dir = "${inState("cni")}"
+    conf_dir = "${statePath("cni")}"
 `;
 }
 
@@ -99,9 +99,9 @@ function kubeletConfig(): object {
     // Many sandboxes have no other.
     failCgroupV1: false,
     failSwapOn: false,
-    resolvConf: inState("resolv.conf"),
+    resolvConf: statePath("resolv.conf"),
     podLogsDir: join(logFolder, "pods"),
-    volumePluginDir: inState("kubelet", "plugins-of-volumes"),
+    volumePluginDir: statePath("kubelet", "plugins-of-volumes"),
     // A full disk or little memory of a developer's machine is no reason to throw pods out.
     evictionHard: { "memory.available": "100Mi", "nodefs.available": "1%", "imagefs.available": "1%" },
     imageGCHighThresholdPercent: 100,

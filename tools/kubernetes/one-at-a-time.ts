@@ -1,35 +1,35 @@
 import { linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
-import { markedProcess, processMark } from "./process-start.ts";
-import { until } from "./until.ts";
+import { pidIfRunning, processIdentity } from "./process-start.ts";
+import { pollUntil } from "./until.ts";
 
 /** As long as the longest thing under a lock may take: a first build of the image. */
-const LOCK_LIMIT_MS = 600_000;
+const LOCK_TIMEOUT_MS = 600_000;
 
 /** Runs what only one process of this user may do at a time; a lock of a process that is gone does not count. */
-export async function oneAtATime<T>(what: string, act: () => Promise<T>): Promise<T> {
-  const lock = join(cacheFolder(), `${what}.lock`);
+export async function withFileLock<T>(name: string, action: () => Promise<T>): Promise<T> {
+  const lock = join(cacheFolder(), `${name}.lock`);
   mkdirSync(cacheFolder(), { recursive: true });
-  await until(`${what} is free (${lock})`, LOCK_LIMIT_MS, () => take(lock));
+  await pollUntil(`${name} is free (${lock})`, LOCK_TIMEOUT_MS, () => tryAcquire(lock));
   try {
-    return await act();
+    return await action();
   } finally {
     rmSync(lock, { force: true });
   }
 }
 
 /** A link is made whole or not at all, so that the lock never lacks its owner. */
-function take(lock: string): true | undefined {
-  const own = `${lock}.${String(process.pid)}`;
-  writeFileSync(own, processMark(process.pid) ?? "");
+function tryAcquire(lock: string): true | undefined {
+  const tempFile = `${lock}.${String(process.pid)}`;
+  writeFileSync(tempFile, processIdentity(process.pid) ?? "");
   try {
-    linkSync(own, lock);
+    linkSync(tempFile, lock);
     return true;
   } catch {
-    if (markedProcess(readFileSync(lock, "utf8")) === undefined) rmSync(lock, { force: true });
+    if (pidIfRunning(readFileSync(lock, "utf8")) === undefined) rmSync(lock, { force: true });
     return undefined;
   } finally {
-    rmSync(own, { force: true });
+    rmSync(tempFile, { force: true });
   }
 }

@@ -27,7 +27,7 @@ export function requirePackages(only?: readonly Package[]): void {
   if (missing.length === 0) return;
   const command = `apt-get install --yes --no-install-recommends ${missing.join(" ")}`;
   if (process.getuid?.() !== 0) throw new Error(`Debian packages are missing; type: sudo ${command}`);
-  if (!isThere("apt-get"))
+  if (!isInstalled("apt-get"))
     throw new Error(`there is no apt-get here: install what these Debian packages hold: ${missing.join(" ")}`);
   console.log(`installing Debian packages: ${missing.join(" ")}`);
   // A machine may never have fetched the lists, or long ago: then the first attempt fails.
@@ -40,11 +40,11 @@ export function requirePackages(only?: readonly Package[]): void {
 /** The Debian packages that a throwaway cluster needs and this machine lacks. */
 export function missingPackages(): readonly string[] {
   return Object.entries(PACKAGES)
-    .filter(([, file]) => !isThere(file))
+    .filter(([, file]) => !isInstalled(file))
     .map(([name]) => name);
 }
 
-function isThere(file: string): boolean {
+function isInstalled(file: string): boolean {
   // Not in every user's PATH, but root's tools are there.
   const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"];
   return file.startsWith("/") ? existsSync(file) : folders.some((folder) => existsSync(join(folder, file)));

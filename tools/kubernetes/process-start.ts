@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 
 /** One process for good: its id, which another may get later, and when it started. */
-export function processMark(pid: number): string | undefined {
+export function processIdentity(pid: number): string | undefined {
   const start = startTime(pid);
   return start === undefined ? undefined : `${String(pid)} ${start}`;
 }
 
 /** The id of the process with this mark, if it still runs. */
-export function markedProcess(mark: string): number | undefined {
-  const pid = Number(mark.split(" ")[0]);
-  return processMark(pid) === mark ? pid : undefined;
+export function pidIfRunning(identity: string): number | undefined {
+  const pid = Number(identity.split(" ")[0]);
+  return processIdentity(pid) === identity ? pid : undefined;
 }
 
 /** In the kernel's ticks; undefined if the process is gone or only waits to be buried. */

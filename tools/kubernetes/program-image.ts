@@ -16,11 +16,11 @@ export function programImage(binary: string, image: string, args: readonly strin
   const archive = join(imageFolder, `${program}.tar`);
   if (existsSync(archive) && isNewer(archive, binary)) return archive;
   mkdirSync(imageFolder, { recursive: true });
-  const work = mkdtempSync(join(imageFolder, `${program}-`));
+  const tempFolder = mkdtempSync(join(imageFolder, `${program}-`));
   try {
-    tar(work, "layer.tar", [binary]);
+    tar(tempFolder, "layer.tar", [binary]);
     const layer = createHash("sha256")
-      .update(readFileSync(join(work, "layer.tar")))
+      .update(readFileSync(join(tempFolder, "layer.tar")))
       .digest("hex");
     const config = {
       architecture: ARCHITECTURES[process.arch] ?? process.arch,
@@ -28,17 +28,17 @@ export function programImage(binary: string, image: string, args: readonly strin
       config: { Entrypoint: [`/${program}`, ...args], User: "65532:65532" },
       rootfs: { type: "layers", diff_ids: [`sha256:${layer}`] },
     };
-    writeFileSync(join(work, "config.json"), JSON.stringify(config));
+    writeFileSync(join(tempFolder, "config.json"), JSON.stringify(config));
     const manifest = [{ Config: "config.json", RepoTags: [image], Layers: ["layer.tar"] }];
-    writeFileSync(join(work, "manifest.json"), JSON.stringify(manifest));
+    writeFileSync(join(tempFolder, "manifest.json"), JSON.stringify(manifest));
     tar(
-      work,
+      tempFolder,
       "image.tar",
-      ["manifest.json", "config.json", "layer.tar"].map((file) => join(work, file)),
+      ["manifest.json", "config.json", "layer.tar"].map((file) => join(tempFolder, file)),
     );
-    renameSync(join(work, "image.tar"), archive);
+    renameSync(join(tempFolder, "image.tar"), archive);
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(tempFolder, { recursive: true, force: true });
   }
   return archive;
 }
@@ -49,6 +49,6 @@ function tar(folder: string, archive: string, files: readonly string[]): void {
   execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "-cf", join(folder, archive), ...members]);
 }
 
-function isNewer(file: string, than: string): boolean {
-  return statSync(file).mtimeMs > statSync(than).mtimeMs;
+function isNewer(file: string, otherFile: string): boolean {
+  return statSync(file).mtimeMs > statSync(otherFile).mtimeMs;
 }

@@ -10,16 +10,16 @@ export function programs(store: Store): readonly Program[] {
 }
 
 /** Ends one of them, for tests of what happens then: `TERM` lets it finish, `KILL` does not. */
-export async function stopClusterProgram(name: string, how: "TERM" | "KILL" = "TERM"): Promise<void> {
-  await stopProgram(named(name).name, how);
+export async function stopClusterProgram(name: string, signal: "TERM" | "KILL" = "TERM"): Promise<void> {
+  await stopProgram(findProgram(name).name, signal);
 }
 
 /** Starts one that was stopped. */
 export function startClusterProgram(name: string): void {
-  startProgram(named(name));
+  startProgram(findProgram(name));
 }
 
-function named(name: string): Program {
+function findProgram(name: string): Program {
   const all = programs(runningStore() ?? "etcd");
   const program = all.find((candidate) => candidate.name === name);
   if (program === undefined) throw new Error(`${name} is none of ${all.map((known) => known.name).join(", ")}`);

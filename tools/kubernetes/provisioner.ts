@@ -12,7 +12,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { kubeconfigPath, volumesFolder } from "./places.ts";
 import { PROVISIONER_READY } from "./provisioner-program.ts";
-import { isToReclaim, volumeFor, wantedExpansion, wantedVolume } from "./provisioning.ts";
+import { shouldReclaim, volumeFor, pendingExpansionSize, pendingVolumeName } from "./provisioning.ts";
 
 /** The provisioner of the storage classes `standard` and `expandable`: a folder per claim, which goes with the claim. */
 const RECONNECT_MS = 500;
@@ -35,20 +35,20 @@ await Promise.all([keepWatching(claims, "claims"), keepWatching(volumes, "volume
 console.log(PROVISIONER_READY);
 
 async function provision(claim: V1PersistentVolumeClaim): Promise<void> {
-  const name = wantedVolume(claim);
+  const name = pendingVolumeName(claim);
   if (name === undefined) return;
   mkdirSync(join(volumesFolder, name), { recursive: true });
-  await unlessDone("made", name, () => api.createPersistentVolume({ body: volumeFor(claim, name, volumesFolder) }));
+  await callWithRetry("made", name, () => api.createPersistentVolume({ body: volumeFor(claim, name, volumesFolder) }));
 }
 
 /** A folder has no size, so an expansion only changes the recorded capacities. */
 async function expand(claim: V1PersistentVolumeClaim): Promise<void> {
-  const value = wantedExpansion(claim);
+  const value = pendingExpansionSize(claim);
   const { name = "", namespace = "" } = claim.metadata ?? {};
   const volume = claim.spec?.volumeName;
   if (value === undefined || volume === undefined) return;
-  const patch = (part: string): object => [{ op: "replace", path: `/${part}/capacity/storage`, value }];
-  await unlessDone("expanded", volume, async () => {
+  const patch = (section: string): object => [{ op: "replace", path: `/${section}/capacity/storage`, value }];
+  await callWithRetry("expanded", volume, async () => {
     await api.patchPersistentVolume({ name: volume, body: patch("spec") });
     await api.patchNamespacedPersistentVolumeClaimStatus({ name, namespace, body: patch("status") });
   });
@@ -56,38 +56,38 @@ async function expand(claim: V1PersistentVolumeClaim): Promise<void> {
 
 async function reclaim(volume: V1PersistentVolume): Promise<void> {
   const name = volume.metadata?.name;
-  if (name === undefined || !isToReclaim(volume)) return;
+  if (name === undefined || !shouldReclaim(volume)) return;
   rmSync(join(volumesFolder, name), { recursive: true, force: true });
-  await unlessDone("removed", name, () => api.deletePersistentVolume({ name }));
+  await callWithRetry("removed", name, () => api.deletePersistentVolume({ name }));
 }
 
 /** An event may come twice: what is there already, or gone already, is as wanted. */
-async function unlessDone(done: string, name: string, call: () => Promise<unknown>): Promise<void> {
+async function callWithRetry(verb: string, name: string, call: () => Promise<unknown>): Promise<void> {
   for (;;) {
     try {
       await call();
-      console.log(`${done} ${name}`);
+      console.log(`${verb} ${name}`);
       return;
     } catch (error) {
       if (error instanceof ApiException && [404, 409].includes(error.code)) return;
-      console.error(`${name} could not be ${done}, tried again: ${String(error)}`);
+      console.error(`${name} could not be ${verb}, tried again: ${String(error)}`);
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
   }
 }
 
-async function keepWatching<T extends KubernetesObject>(informer: Informer<T>, what: string): Promise<void> {
+async function keepWatching<T extends KubernetesObject>(informer: Informer<T>, resource: string): Promise<void> {
   const start = async (): Promise<void> => {
     try {
       await informer.start();
     } catch (error) {
-      again(error);
+      restartLater(error);
     }
   };
-  const again = (error: unknown): void => {
-    console.error(`the watch of ${what} ended, begun again: ${String(error)}`);
+  const restartLater = (error: unknown): void => {
+    console.error(`the watch of ${resource} ended, begun again: ${String(error)}`);
     setTimeout(() => void start(), RECONNECT_MS);
   };
-  informer.on("error", again);
+  informer.on("error", restartLater);
   await start();
 }

@@ -8,11 +8,12 @@ const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 
 /** The name of the volume for a claim that waits for us; undefined if it does not. */
-export function wantedVolume({ metadata, spec }: V1PersistentVolumeClaim): string | undefined {
+export function pendingVolumeName({ metadata, spec }: V1PersistentVolumeClaim): string | undefined {
   const annotations = metadata?.annotations ?? {};
-  const ours = annotations[CLAIM_PROVISIONER] === PROVISIONER && annotations[SELECTED_NODE] !== undefined;
-  const waits = spec?.volumeName === undefined && metadata?.deletionTimestamp === undefined;
-  return ours && waits && metadata?.uid !== undefined ? `pvc-${metadata.uid}` : undefined;
+  const isForThisProvisioner =
+    annotations[CLAIM_PROVISIONER] === PROVISIONER && annotations[SELECTED_NODE] !== undefined;
+  const isPending = spec?.volumeName === undefined && metadata?.deletionTimestamp === undefined;
+  return isForThisProvisioner && isPending && metadata?.uid !== undefined ? `pvc-${metadata.uid}` : undefined;
 }
 
 /**
@@ -50,14 +51,14 @@ export function volumeFor(claim: V1PersistentVolumeClaim, name: string, folder: 
 }
 
 /** The new size of a bound claim of ours whose request differs from its capacity; otherwise undefined. */
-export function wantedExpansion({ metadata, spec, status }: V1PersistentVolumeClaim): string | undefined {
+export function pendingExpansionSize({ metadata, spec, status }: V1PersistentVolumeClaim): string | undefined {
   const size = spec?.resources?.requests?.["storage"];
-  const isOurs = metadata?.annotations?.[CLAIM_PROVISIONER] === PROVISIONER && status?.phase === "Bound";
-  return isOurs && size !== status.capacity?.["storage"] ? size : undefined;
+  const isProvisionedHere = metadata?.annotations?.[CLAIM_PROVISIONER] === PROVISIONER && status?.phase === "Bound";
+  return isProvisionedHere && size !== status.capacity?.["storage"] ? size : undefined;
 }
 
 /** Whether a volume's claim is gone and its data has to go too: reclaim policy Delete, which a user may change to Retain. */
-export function isToReclaim({ metadata, spec, status }: V1PersistentVolume): boolean {
+export function shouldReclaim({ metadata, spec, status }: V1PersistentVolume): boolean {
   return (
     metadata?.annotations?.[PROVISIONED_BY] === PROVISIONER &&
     spec?.persistentVolumeReclaimPolicy === "Delete" &&

@@ -14,6 +14,6 @@ export function runningStore(): Store | undefined {
 }
 
 /** Remembers it for those who come later. */
-export function rememberStore(store: Store): void {
+export function recordStore(store: Store): void {
   writeFileSync(file, store);
 }

@@ -1,15 +1,15 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { down, kubectl, kubectlWithInput, loadImage, until, up, volumesFolder } from "./cluster.ts";
-import { linkIsThere } from "./down.ts";
+import { down, kubectl, kubectlWithInput, loadImage, pollUntil, up, volumesFolder } from "./cluster.ts";
+import { linkExists } from "./down.ts";
 import { linkName, stateFolder } from "./places.ts";
 import { runningStore } from "./running-store.ts";
 
 /** `node tools/kubernetes/smoke.ts`: the throwaway cluster runs one pod of our image as the operator's pods run. */
 const NAMESPACE = "smoke";
 const USER = 65532;
-const POD_LIMIT_MS = 240_000;
-const GONE_LIMIT_MS = 120_000;
+const POD_TIMEOUT_MS = 240_000;
+const WAIT_TIMEOUT_MS = 120_000;
 /** The image has no shell and no npm, and the pod fails if it finds one. */
 const SCRIPT = `
 for (const program of ["sh", "bash", "npm", "npx"])
@@ -19,10 +19,10 @@ require("node:child_process").execFileSync("etcdctl", ["version"], { stdio: "inh
 require("node:fs").writeFileSync("/data/file", "kept");
 `;
 
-const ranBefore = runningStore() !== undefined;
+const wasAlreadyRunning = runningStore() !== undefined;
 let image = "";
 
-const STEPS: readonly (readonly [what: string, act: () => Promise<void>])[] = [
+const STEPS: readonly (readonly [description: string, action: () => Promise<void>])[] = [
   ["the cluster comes up", () => up()],
   [
     "the image of this checkout is built and loaded",
@@ -34,19 +34,19 @@ const STEPS: readonly (readonly [what: string, act: () => Promise<void>])[] = [
   ["its log has the version of etcd that it stands for", readLog],
   ["its data lies in a folder of its volume, for its group", findData],
   ["the folder goes with the claim", removeClaim],
-  ...(ranBefore ? [] : [["nothing of the cluster is left", takeDown] as const]),
+  ...(wasAlreadyRunning ? [] : [["nothing of the cluster is left", takeDown] as const]),
 ];
 
 let passed = 0;
-for (const [what, act] of STEPS) {
+for (const [description, action] of STEPS) {
   const startMs = performance.now();
   try {
-    await act();
+    await action();
     passed++;
-    console.log(`ok   ${what} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
+    console.log(`ok   ${description} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
   } catch (error) {
     // Each needs the one before: what cannot be tried has failed too.
-    console.error(`FAIL ${what}:`, error);
+    console.error(`FAIL ${description}:`, error);
     break;
   }
 }
@@ -57,18 +57,12 @@ async function runPod(): Promise<void> {
   await kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found", "--timeout=120s");
   for (const object of objects())
     // A fresh namespace has its service account a moment later, and admits no pod before.
-    await until("the object is admitted", GONE_LIMIT_MS, () =>
+    await pollUntil("the object is admitted", WAIT_TIMEOUT_MS, () =>
       kubectlWithInput(JSON.stringify({ apiVersion: "v1", ...object }), "apply", "-f", "-"),
     );
-  const phase = await until("the pod ends", POD_LIMIT_MS, async () => {
-    const printed = await kubectl(
-      "get",
-      "pod",
-      "etcd",
-      `--namespace=${NAMESPACE}`,
-      "--output=jsonpath={.status.phase}",
-    );
-    return printed === "Succeeded" || printed === "Failed" ? printed : undefined;
+  const phase = await pollUntil("the pod ends", POD_TIMEOUT_MS, async () => {
+    const output = await kubectl("get", "pod", "etcd", `--namespace=${NAMESPACE}`, "--output=jsonpath={.status.phase}");
+    return output === "Succeeded" || output === "Failed" ? output : undefined;
   });
   if (phase !== "Succeeded") throw new Error(await kubectl("describe", "pod", "etcd", `--namespace=${NAMESPACE}`));
 }
@@ -125,9 +119,9 @@ async function findData(): Promise<void> {
 async function removeClaim(): Promise<void> {
   const folder = await volumeFolder();
   await kubectl("delete", "namespace", NAMESPACE, "--timeout=120s");
-  await until(`${folder} is gone`, GONE_LIMIT_MS, () => (existsSync(folder) ? undefined : true));
+  await pollUntil(`${folder} is gone`, WAIT_TIMEOUT_MS, () => (existsSync(folder) ? undefined : true));
   // The folder goes first, then the object that stands for it.
-  await until("its volume is gone", GONE_LIMIT_MS, async () => {
+  await pollUntil("its volume is gone", WAIT_TIMEOUT_MS, async () => {
     const volumes = await kubectl("get", "persistentvolumes", "--output=name");
     if (volumes.includes(folder.slice(volumesFolder.length + 1))) throw new Error(`volumes are left: ${volumes}`);
     return true;
@@ -137,7 +131,7 @@ async function removeClaim(): Promise<void> {
 async function takeDown(): Promise<void> {
   await down();
   if (existsSync(stateFolder)) throw new Error(`left: ${readdirSync(stateFolder).join(", ")}`);
-  if (linkIsThere()) throw new Error(`${linkName} is left`);
+  if (linkExists()) throw new Error(`${linkName} is left`);
 }
 
 async function volumeFolder(): Promise<string> {

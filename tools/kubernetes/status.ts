@@ -15,8 +15,8 @@ export async function status(): Promise<readonly string[]> {
 
 async function objects(): Promise<readonly string[]> {
   try {
-    const printed = await kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide", "--request-timeout=5s");
-    return printed.trimEnd().split("\n");
+    const output = await kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide", "--request-timeout=5s");
+    return output.trimEnd().split("\n");
   } catch (error) {
     return [`the API server does not answer: ${String(error)}`];
   }

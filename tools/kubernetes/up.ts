@@ -6,14 +6,14 @@ import { binFolder } from "../go-binaries.ts";
 import { clusterBinaries } from "./binaries.ts";
 import { makeCertificates } from "./certificates.ts";
 import { clusterObjects } from "./cluster-objects.ts";
-import { containerdAnswers, importImages } from "./containerd-images.ts";
+import { isContainerdReady, importImages } from "./containerd-images.ts";
 import { apiServer, controllerManager, scheduler, storeProgram, type Store } from "./control-plane.ts";
 import { removeCluster } from "./down.ts";
 import { saveKernelSettings } from "./kernel-settings.ts";
 import { kubectl, kubectlWithInput } from "./kubectl.ts";
-import { openMachine } from "./machine.ts";
+import { startMachine } from "./machine.ts";
 import { configureNode, containerd, kubelet, kubeProxy } from "./node.ts";
-import { oneAtATime } from "./one-at-a-time.ts";
+import { withFileLock } from "./one-at-a-time.ts";
 import { PAUSE, requirePackages } from "./packages.ts";
 import { addresses, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./places.ts";
 import { podCgroupsAreBusy } from "./pod-cgroups.ts";
@@ -21,8 +21,8 @@ import { COREDNS_IMAGE, PAUSE_IMAGE, programImage } from "./program-image.ts";
 import { isRunning, logFile, startProgram } from "./program.ts";
 import { provisioner, PROVISIONER_READY } from "./provisioner-program.ts";
 import { requireRootOnLinux } from "./require-root.ts";
-import { rememberStore, runningStore } from "./running-store.ts";
-import { until } from "./until.ts";
+import { recordStore, runningStore } from "./running-store.ts";
+import { pollUntil } from "./until.ts";
 
 /** How to start a cluster. */
 export interface UpOptions {
@@ -31,9 +31,9 @@ export interface UpOptions {
   readonly log?: (line: string) => void;
 }
 
-const API_LIMIT_MS = 300_000;
-const READY_LIMIT_MS = 300_000;
-const PATIENCE_MS = 30_000;
+const API_TIMEOUT_MS = 300_000;
+const READY_TIMEOUT_MS = 300_000;
+const HEALTH_CHECK_TIMEOUT_MS = 30_000;
 
 /**
  * Brings the cluster up: node Ready, DNS answers, claims are served. One that runs stays as it is; what is left of one that
@@ -41,7 +41,7 @@ const PATIENCE_MS = 30_000;
  */
 export async function up(options: UpOptions = {}): Promise<void> {
   requireRootOnLinux();
-  await oneAtATime("kubernetes", async () => {
+  await withFileLock("kubernetes", async () => {
     requirePackages();
     clusterBinaries();
     if (options.store !== "kvorum") releasedEtcdBinaries();
@@ -51,7 +51,7 @@ export async function up(options: UpOptions = {}): Promise<void> {
 
 async function makeCluster({ store, log = console.log }: UpOptions): Promise<void> {
   const running = runningStore();
-  if (running !== undefined && (await answersInTime())) {
+  if (running !== undefined && (await isHealthy())) {
     if (store !== undefined && running !== store)
       throw new Error(`a throwaway cluster with the store ${running} is already running: remove it first`);
     log(`the cluster is already running; kubeconfig: ${kubeconfigPath}`);
@@ -61,81 +61,85 @@ async function makeCluster({ store, log = console.log }: UpOptions): Promise<voi
   if (podCgroupsAreBusy())
     throw new Error("another kubelet is running on this machine: use its cluster with --context, or stop it");
   const startMs = performance.now();
-  const step = (what: string): void => {
-    log(`${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s  ${what}`);
+  const logStep = (message: string): void => {
+    log(`${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s  ${message}`);
   };
   try {
-    await start(store ?? "etcd", step);
+    await start(store ?? "etcd", logStep);
   } catch (error) {
     throw new Error(`the cluster did not come up; its logs are in ${join(stateFolder, "log")}`, { cause: error });
   }
   log(`the cluster is up; kubeconfig: ${kubeconfigPath}`);
 }
 
-async function start(store: Store, step: (what: string) => void): Promise<void> {
+async function start(store: Store, logStep: (message: string) => void): Promise<void> {
   mkdirSync(volumesFolder, { recursive: true });
   makeCertificates();
   configureNode();
   saveKernelSettings();
-  await openMachine();
-  rememberStore(store);
-  step("the process, mount and network namespaces are ready");
+  await startMachine();
+  recordStore(store);
+  logStep("the process, mount and network namespaces are ready");
   for (const program of [storeProgram(store), containerd, apiServer]) startProgram(program);
-  await Promise.all([loadProgramImages(step), untilApiAnswers(step)]);
+  await Promise.all([loadProgramImages(logStep), waitForApiServer(logStep)]);
   for (const program of [controllerManager, scheduler, kubelet, kubeProxy, provisioner]) startProgram(program);
   const objects = { apiVersion: "v1", kind: "List", items: clusterObjects() };
   await kubectlWithInput(JSON.stringify(objects), "apply", "--server-side", "-f", "-");
-  await Promise.all([untilNodeIsReady(step), untilDnsAnswers(step), untilClaimsAreServed(step)]);
+  await Promise.all([waitForNode(logStep), waitForDns(logStep), waitForProvisioner(logStep)]);
 }
 
-async function loadProgramImages(step: (what: string) => void): Promise<void> {
-  await until("containerd answers", READY_LIMIT_MS, async () => (await containerdAnswers()) || undefined);
+async function loadProgramImages(logStep: (message: string) => void): Promise<void> {
+  await pollUntil("containerd answers", READY_TIMEOUT_MS, async () => (await isContainerdReady()) || undefined);
   await importImages(programImage(PAUSE[0], PAUSE_IMAGE, PAUSE.slice(1)));
   await importImages(programImage(join(binFolder(), "coredns"), COREDNS_IMAGE));
-  step("containerd is running, with the pause and DNS images");
+  logStep("containerd is running, with the pause and DNS images");
 }
 
-async function untilApiAnswers(step: (what: string) => void): Promise<void> {
-  await until("the API server is ready", API_LIMIT_MS, async () => {
+async function waitForApiServer(logStep: (message: string) => void): Promise<void> {
+  await pollUntil("the API server is ready", API_TIMEOUT_MS, async () => {
     if (!isRunning(apiServer.name)) throw new Error(`${apiServer.name} exited: see ${logFile(apiServer.name)}`);
     return kubectl("get", "--raw", "/readyz");
   });
-  step("the API server is ready");
+  logStep("the API server is ready");
 }
 
-async function untilNodeIsReady(step: (what: string) => void): Promise<void> {
-  await until("the node is Ready", READY_LIMIT_MS, async () => (await isReady()) || undefined);
-  step("the node is Ready");
+async function waitForNode(logStep: (message: string) => void): Promise<void> {
+  await pollUntil("the node is Ready", READY_TIMEOUT_MS, async () => (await isReady()) || undefined);
+  logStep("the node is Ready");
 }
 
-async function untilDnsAnswers(step: (what: string) => void): Promise<void> {
+async function waitForDns(logStep: (message: string) => void): Promise<void> {
   const resolver = new Resolver({ timeout: 500, tries: 1 });
   resolver.setServers([addresses.dnsService]);
-  await until("cluster DNS is ready", READY_LIMIT_MS, () => resolver.resolve4("kubernetes.default.svc.cluster.local"));
-  step("cluster DNS is ready");
+  await pollUntil("cluster DNS is ready", READY_TIMEOUT_MS, () =>
+    resolver.resolve4("kubernetes.default.svc.cluster.local"),
+  );
+  logStep("cluster DNS is ready");
 }
 
-async function untilClaimsAreServed(step: (what: string) => void): Promise<void> {
-  await until("the provisioner watches", READY_LIMIT_MS, () =>
+async function waitForProvisioner(logStep: (message: string) => void): Promise<void> {
+  await pollUntil("the provisioner watches", READY_TIMEOUT_MS, () =>
     readFileSync(logFile(provisioner.name), "utf8").includes(PROVISIONER_READY) ? true : undefined,
   );
   // Without it no pod of the namespace is admitted.
-  await until("the default service account is there", READY_LIMIT_MS, () =>
+  await pollUntil("the default service account is there", READY_TIMEOUT_MS, () =>
     kubectl("get", "serviceaccount", "default", "--namespace=default", "--output=name"),
   );
-  step("the volume provisioner is ready");
+  logStep("the volume provisioner is ready");
 }
 
 /** Whether a cluster that runs is in order: somebody may use it, and the machine may just be busy. */
-async function answersInTime(): Promise<boolean> {
-  return until("the node is Ready", PATIENCE_MS, async () => (await isReady()) || undefined).catch(() => false);
+async function isHealthy(): Promise<boolean> {
+  return pollUntil("the node is Ready", HEALTH_CHECK_TIMEOUT_MS, async () => (await isReady()) || undefined).catch(
+    () => false,
+  );
 }
 
 /** Whether the node is Ready and takes pods. */
 async function isReady(): Promise<boolean> {
   const path = '{.spec.taints[*].key} {.status.conditions[?(@.type=="Ready")].status}';
   return kubectl("get", "node", nodeName, `--output=jsonpath=${path}`, "--request-timeout=5s").then(
-    (printed) => printed.trim() === "True",
+    (output) => output.trim() === "True",
     () => false,
   );
 }

@@ -29,11 +29,11 @@ export function imageSbom({ architecture, node, glibc }: Runtime): string {
     relatedSpdxElement: npm.documentDescribes[0],
     relationshipType: "RUNTIME_DEPENDENCY_OF",
   }));
-  const whole: Spdx = {
+  const combined: Spdx = {
     ...npm,
     name: `${npm.name} linux/${architecture}`,
     packages: [...npm.packages, ...added],
     relationships: [...npm.relationships, ...relationships],
   };
-  return `${JSON.stringify(whole, undefined, 2)}\n`;
+  return `${JSON.stringify(combined, undefined, 2)}\n`;
 }

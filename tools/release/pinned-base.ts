@@ -5,7 +5,7 @@ const BASE_LINE = /^ARG BASE=(.+)$/m;
 const DIGEST = /@sha256:[0-9a-f]{64}$/;
 
 /** The base image that a Dockerfile names. */
-export function baseOf(dockerfile: string): string {
+export function parseBaseImage(dockerfile: string): string {
   return must(BASE_LINE.exec(dockerfile)?.[1], "the Dockerfile names its base");
 }
 
@@ -15,8 +15,8 @@ export function isPinned(image: string): boolean {
 }
 
 /** The Dockerfile with the digest that its base's tag has now. `manifestOf` gives the bytes that the registry has for a tag. */
-export function pinnedBase(dockerfile: string, manifestOf: (image: string) => Buffer): string {
-  const image = baseOf(dockerfile).replace(DIGEST, "");
-  const digest = createHash("sha256").update(manifestOf(image)).digest("hex");
+export function pinBaseImage(dockerfile: string, fetchManifest: (image: string) => Buffer): string {
+  const image = parseBaseImage(dockerfile).replace(DIGEST, "");
+  const digest = createHash("sha256").update(fetchManifest(image)).digest("hex");
   return dockerfile.replace(BASE_LINE, `ARG BASE=${image}@sha256:${digest}`);
 }

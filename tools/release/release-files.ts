@@ -9,8 +9,8 @@ import { repositoryRoot } from "../repository-root.ts";
 import type { Release } from "./release.ts";
 
 /** Writes kvorum-VERSION.tgz: the chart, with the release's image and manual as its defaults. */
-export function packChart({ image, repository, version }: Release, work: string, folder: string): void {
-  const chart = join(work, "chart");
+export function packChart({ image, repository, version }: Release, tempFolder: string, folder: string): void {
+  const chart = join(tempFolder, "chart");
   cpSync(join(repositoryRoot, "charts/kvorum"), chart, { recursive: true });
   const values = parseDocument(readFileSync(join(chart, "values.yaml"), "utf8"));
   values.setIn(["image", "repository"], image);
@@ -20,8 +20,8 @@ export function packChart({ image, repository, version }: Release, work: string,
 }
 
 /** Writes kvorum-client-VERSION.tgz, for `npm install` and `npm publish`. */
-export function packClient(work: string, folder: string): void {
-  const client = join(work, "client");
+export function packClient(tempFolder: string, folder: string): void {
+  const client = join(tempFolder, "client");
   buildClientPackage(client);
   execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", folder], { cwd: client });
 }

@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { must } from "../../server/base/assert.ts";
-import { NODE_ARCH, ownArchitecture, type Architecture } from "../architecture.ts";
-import { baseImage, foreignBaseImage } from "../kubernetes/base-image.ts";
+import { NODE_ARCH, hostArchitecture, type Architecture } from "../architecture.ts";
+import { baseImage, crossBaseImage } from "../kubernetes/base-image.ts";
 import { buildah } from "../kubernetes/buildah.ts";
 import { buildDockerfile } from "../kubernetes/image.ts";
 import { requirePackages } from "../kubernetes/packages.ts";
@@ -25,20 +25,21 @@ export interface Runtime {
 }
 
 /** What the image is built on, a scratch folder, and the file to write. */
-export interface ImagePlaces {
+export interface ImageBuildOptions {
   readonly base: string;
-  readonly work: string;
+  readonly workFolder: string;
   readonly archive: string;
 }
 
 /** Says what this machine lacks, before anything is built. */
 export function requireImageBuilder({ architectures }: Release, base: string): void {
-  if (process.platform !== "linux" || process.getuid?.() !== 0 || ownArchitecture === undefined)
+  if (process.platform !== "linux" || process.getuid?.() !== 0 || hostArchitecture === undefined)
     throw new Error("building the image needs root on Linux, amd64 or arm64");
   for (const architecture of architectures) {
-    if (architecture === ownArchitecture || existsSync(`/proc/sys/fs/binfmt_misc/${EMULATORS[architecture]}`)) continue;
+    if (architecture === hostArchitecture || existsSync(`/proc/sys/fs/binfmt_misc/${EMULATORS[architecture]}`))
+      continue;
     throw new Error(
-      `this machine runs no programs for ${architecture}: install qemu-user-static and binfmt-support, or pass --architectures ${ownArchitecture}`,
+      `this machine runs no programs for ${architecture}: install qemu-user-static and binfmt-support, or pass --architectures ${hostArchitecture}`,
     );
   }
   requirePackages(base === LOCAL_BASE ? ["buildah", "mmdebstrap"] : ["buildah"]);
@@ -47,9 +48,9 @@ export function requireImageBuilder({ architectures }: Release, base: string): v
 /** Builds the image for each architecture, runs its programs, and writes one OCI archive with an index of all. */
 export async function releaseImage(
   release: Release,
-  { base, work, archive }: ImagePlaces,
+  { base, workFolder, archive }: ImageBuildOptions,
 ): Promise<readonly Runtime[]> {
-  const ownBase = await baseFor(must(ownArchitecture), base);
+  const hostBase = await prepareBaseImage(must(hostArchitecture), base);
   const index = `localhost/kvorum-index:${randomUUID()}`;
   const runtimes: Runtime[] = [];
   await buildah("manifest", "create", index);
@@ -59,21 +60,21 @@ export async function releaseImage(
       const name = `localhost/kvorum-release:${architecture}`;
       await buildDockerfile(
         repositoryRoot,
-        work,
+        workFolder,
         [
           `--platform=linux/${architecture}`,
           // buildah 1.28 does not set these by itself.
-          `--build-arg=BUILDPLATFORM=linux/${must(ownArchitecture)}`,
+          `--build-arg=BUILDPLATFORM=linux/${must(hostArchitecture)}`,
           `--build-arg=TARGETPLATFORM=linux/${architecture}`,
-          `--build-arg=BASE=${ownBase}`,
-          `--build-arg=RUNTIME_BASE=${architecture === ownArchitecture ? ownBase : await baseFor(architecture, base)}`,
+          `--build-arg=BASE=${hostBase}`,
+          `--build-arg=RUNTIME_BASE=${architecture === hostArchitecture ? hostBase : await prepareBaseImage(architecture, base)}`,
           ...labels(release),
           ...(base === LOCAL_BASE ? [] : [`--label=org.opencontainers.image.base.name=${base}`]),
           `--tag=${name}`,
         ],
         architecture,
       );
-      runtimes.push(await tryImage(name, architecture));
+      runtimes.push(await verifyImage(name, architecture));
       await buildah("manifest", "add", index, `containers-storage:${name}`);
     }
     await buildah(
@@ -91,9 +92,9 @@ export async function releaseImage(
 }
 
 /** Each architecture's base gets a name of its own: in buildah's storage a name means whichever was pulled last. */
-async function baseFor(architecture: Architecture, base: string): Promise<string> {
+async function prepareBaseImage(architecture: Architecture, base: string): Promise<string> {
   if (base === LOCAL_BASE)
-    return architecture === ownArchitecture ? baseImage(console.log) : foreignBaseImage(architecture);
+    return architecture === hostArchitecture ? baseImage(console.log) : crossBaseImage(architecture);
   const name = `localhost/kvorum-release-base:${architecture}`;
   const id = await buildah("pull", "--quiet", "--policy=always", `--platform=linux/${architecture}`, base);
   await buildah("tag", id.trim(), name);
@@ -106,8 +107,10 @@ function labels({ version, repository }: Release): readonly string[] {
   return Object.entries(values).map(([name, value]) => `--label=org.opencontainers.image.${name}=${value}`);
 }
 
-async function tryImage(name: string, architecture: Architecture): Promise<Runtime> {
-  const stated = (await buildah("inspect", "--type=image", "--format={{.OCIv1.Architecture}}", name)).trim();
+async function verifyImage(name: string, architecture: Architecture): Promise<Runtime> {
+  const declaredArchitecture = (
+    await buildah("inspect", "--type=image", "--format={{.OCIv1.Architecture}}", name)
+  ).trim();
   const container = (await buildah("from", "--quiet", "--pull-never", name)).trim();
   const run = (...command: readonly string[]): Promise<string> => buildah("run", container, "--", ...command);
   try {
@@ -115,8 +118,10 @@ async function tryImage(name: string, architecture: Architecture): Promise<Runti
       "arch" | "node" | "glibc",
       string
     >;
-    if (stated !== architecture || arch !== NODE_ARCH[architecture])
-      throw new Error(`the image for ${architecture} says that it is for ${stated}, and its Node.js is for ${arch}`);
+    if (declaredArchitecture !== architecture || arch !== NODE_ARCH[architecture])
+      throw new Error(
+        `the image for ${architecture} says that it is for ${declaredArchitecture}, and its Node.js is for ${arch}`,
+      );
     await run("etcd", "--version");
     await run("etcdctl", "version");
     await run("kvorum-operator", "--help");

@@ -19,21 +19,21 @@ export interface ReleaseRequest {
 }
 
 /** Judges a request before anything is built; `versions` has the version that each place in the checkout states. */
-export function releaseOf(request: ReleaseRequest, versions: Readonly<Record<string, string>>): Release {
+export function validateRelease(request: ReleaseRequest, versions: Readonly<Record<string, string>>): Release {
   const { repository = "", image = "", tag } = request;
   if (!/^[\w-]+\/[\w.-]+$/.test(repository)) throw new Error("name the repository on GitHub: --repository OWNER/NAME");
   if (!/^[a-z\d.-]+(?::\d+)?(?:\/[a-z\d][a-z\d._-]*)+$/.test(image))
     throw new Error("name the image, in lower case and without a tag: --image REGISTRY/NAME");
   const [version, ...others] = new Set(Object.values(versions));
   if (version === undefined || others.length > 0) {
-    const places = Object.entries(versions).map(([place, stated]) => `${place} says ${stated}`);
-    throw new Error(`the versions differ: ${places.join(", ")}`);
+    const sources = Object.entries(versions).map(([source, declaredVersion]) => `${source} says ${declaredVersion}`);
+    throw new Error(`the versions differ: ${sources.join(", ")}`);
   }
   if (tag !== undefined && tag !== `v${version}`)
     throw new Error(`the tag is ${tag}, but this checkout is v${version}`);
-  const wanted = new Set(request.architectures?.split(",") ?? ARCHITECTURES);
-  const architectures = ARCHITECTURES.filter((each) => wanted.has(each));
-  if (architectures.length < wanted.size)
+  const requested = new Set(request.architectures?.split(",") ?? ARCHITECTURES);
+  const architectures = ARCHITECTURES.filter((architecture) => requested.has(architecture));
+  if (architectures.length < requested.size)
     throw new Error(`--architectures takes ${ARCHITECTURES.join(",")} or one of them`);
   return { version, repository, image, architectures };
 }

@@ -6,7 +6,7 @@ import { KVORUM_VERSION } from "../../server/base/versions.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
 /** Kvorum's version, by each place that states it. */
-export function statedVersions(): Readonly<Record<string, string>> {
+export function declaredVersions(): Readonly<Record<string, string>> {
   const versionIn = (file: string): string => (JSON.parse(read(file)) as { readonly version: string }).version;
   const chart = parse(read("charts/kvorum/Chart.yaml")) as { readonly version: string; readonly appVersion: string };
   return {

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import { changeFeed } from "../../etcd/change-feed.ts";
-import { jobErrorOf } from "../job-error.ts";
-import { jobWorld } from "../job-world.ts";
+import { toJobError } from "../job-error.ts";
+import { createJobDependencies } from "../job-world.ts";
 import { openStore, type StoreFlags } from "../open-store.ts";
 import { ArchiveStore } from "./archive-store.ts";
 import { Archiver } from "./archiver.ts";
@@ -25,7 +25,7 @@ export async function runArchiver(
   signal: AbortSignal,
 ): Promise<void> {
   const { namespace, cluster, clusterUid, clusterId, tlsFolder: folder, periodMs, keepMs } = flags;
-  const world = jobWorld(log);
+  const dependencies = createJobDependencies(log);
   // The client reads the files again, so it follows renewals.
   const tls = folder && {
     caFile: join(folder, "ca.crt"),
@@ -33,10 +33,10 @@ export async function runArchiver(
     keyFile: join(folder, "tls.key"),
   };
   const feed = changeFeed({ endpoints: flags.endpoint.split(","), ...(tls && { tls }) }, clusterId);
-  const store = new ArchiveStore(() => openStore(flags, world), flags.encryptionKeyFile, world);
+  const store = new ArchiveStore(() => openStore(flags, dependencies), flags.encryptionKeyFile, dependencies);
   const timeline = { namespace, cluster, clusterUid, clusterId };
   const archiver = new Archiver({ timeline, feed, store, periodMs, keepMs, log });
-  const server = stateServer(archiver).listen(flags.port);
+  const server = createStateServer(archiver).listen(flags.port);
   await once(server, "listening");
   try {
     await archiver.run(signal);
@@ -48,7 +48,7 @@ export async function runArchiver(
 }
 
 /** The port asks for no login, so it reports only revisions and times. It reads the store for one request at a time. */
-function stateServer(archiver: Archiver): Server {
+function createStateServer(archiver: Archiver): Server {
   let isBusy = false;
   return createServer((request, response) => {
     const reply = (status: number, body: object): void => void response.writeHead(status).end(JSON.stringify(body));
@@ -61,7 +61,7 @@ function stateServer(archiver: Archiver): Server {
       .revisionAt(Number(timeMs))
       .then(
         (revision) => reply(200, { revision }),
-        (error: unknown) => reply(422, { message: jobErrorOf(error).message }),
+        (error: unknown) => reply(422, { message: toJobError(error).message }),
       )
       .finally(() => (isBusy = false));
   });

@@ -1,6 +1,6 @@
-import { UNTIMED_MAX, type ArchiverState, type ArchiveStatus } from "../../types/archive-schema.ts";
-import { readablePart, type Catalog } from "./catalog.ts";
-import { lastGap, lastRevision, windowsOf, type Gap, type Window } from "./coverage.ts";
+import { MAX_UNTIMED_SPANS, type ArchiverState, type ArchiveStatus } from "../../types/archive-schema.ts";
+import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
+import { lastGap, lastArchivedRevision, windowsOf, type Gap, type Window } from "./coverage.ts";
 
 /** The revision of the users and roles in a new cluster. */
 const FIRST_AUTH_REVISION = 1;
@@ -10,16 +10,16 @@ export type ArchiveState = Pick<ArchiverState, "archive" | "backupCause" | "gapC
 
 /** What the status offers of a timeline, and whether it needs a backup. `authRevision` is the cluster's current one. */
 export function archiveState(catalog: Catalog, authRevision: number | undefined): ArchiveState {
-  const end = lastRevision(catalog);
+  const end = lastArchivedRevision(catalog);
   // A backup may be ahead of the last segment.
   const window = windowsOf(catalog).findLast(({ first }) => first <= end);
   const gap = lastGap(catalog);
   const isInterrupted = end > 0 && window?.last !== end;
-  const backupCause = backupCauseOf(catalog, { isInterrupted, hasGap: gap !== undefined, authRevision });
+  const backupCause = extraBackupCause(catalog, { isInterrupted, hasGap: gap !== undefined, authRevision });
   return {
     archive: {
       clusterID: catalog.timeline.clusterId,
-      ...(window && offer(window)),
+      ...(window && windowStatus(window)),
       ...(gap && { lastGap: `revisions ${String(gap.first)} to ${String(gap.last)}` }),
       ...(catalog.skipped.length > 0 && { skippedBackups: catalog.skipped.length }),
     },
@@ -30,40 +30,42 @@ export function archiveState(catalog: Catalog, authRevision: number | undefined)
 }
 
 /** The times keep their milliseconds, because a rounded one may lie outside the window. */
-function offer({ last: revision, times, untimed }: Window): ArchiveStatus {
+function windowStatus({ last: revision, times, untimed }: Window): ArchiveStatus {
   if (!times) return { revision };
-  const listed = untimed.slice(-UNTIMED_MAX).map(({ fromMs, toMs }) => ({ from: text(fromMs), to: text(toMs) }));
+  const listed = untimed
+    .slice(-MAX_UNTIMED_SPANS)
+    .map(({ fromMs, toMs }) => ({ from: formatTime(fromMs), to: formatTime(toMs) }));
   return {
-    recoverableFrom: text(untimed.at(-UNTIMED_MAX - 1)?.toMs ?? times.fromMs),
-    time: text(times.toMs),
+    recoverableFrom: formatTime(untimed.at(-MAX_UNTIMED_SPANS - 1)?.toMs ?? times.fromMs),
+    time: formatTime(times.toMs),
     revision,
     ...(listed.length > 0 && { untimed: listed }),
   };
 }
 
-function text(ms: number): string {
+function formatTime(ms: number): string {
   return new Date(ms).toISOString();
 }
 
 function gapCause({ segments, unreadable }: Catalog, gap: Gap): string {
-  const lost = segments.findLast(
+  const unreadableSegment = segments.findLast(
     ({ key, first, last }) => first <= gap.last && last >= gap.first && unreadable.has(key),
   );
-  if (!lost) return "a compaction overtook the archiver, or their segments were deleted";
-  return `the segment ${lost.key} cannot be read: ${unreadable.get(lost.key) ?? ""}`;
+  if (!unreadableSegment) return "a compaction overtook the archiver, or their segments were deleted";
+  return `the segment ${unreadableSegment.key} cannot be read: ${unreadable.get(unreadableSegment.key) ?? ""}`;
 }
 
 /** The operator limits the backups out of turn for each of these texts separately. */
-function backupCauseOf(
+function extraBackupCause(
   catalog: Catalog,
-  facts: { readonly isInterrupted: boolean; readonly hasGap: boolean; readonly authRevision: number | undefined },
+  state: { readonly isInterrupted: boolean; readonly hasGap: boolean; readonly authRevision: number | undefined },
 ): string | undefined {
-  const { bases } = readablePart(catalog);
-  const [end, newest] = [lastRevision(catalog), bases.at(-1)];
-  if (facts.isInterrupted && (newest?.revision ?? 0) < end)
-    return facts.hasGap
+  const { bases } = withoutUnreadableFiles(catalog);
+  const [end, newest] = [lastArchivedRevision(catalog), bases.at(-1)];
+  if (state.isInterrupted && (newest?.revision ?? 0) < end)
+    return state.hasGap
       ? "the archive has a gap, and needs a backup to continue from"
       : "the archive needs a backup to start from";
-  const isOutdated = newest && (newest.authRevision ?? FIRST_AUTH_REVISION) < (facts.authRevision ?? 0);
+  const isOutdated = newest && (newest.authRevision ?? FIRST_AUTH_REVISION) < (state.authRevision ?? 0);
   return isOutdated ? "users or roles have changed, and only a backup holds them" : undefined;
 }

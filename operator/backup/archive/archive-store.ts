@@ -1,24 +1,24 @@
-import { jobErrorOf, type JobError } from "../job-error.ts";
-import type { JobWorld } from "../job-world.ts";
+import { toJobError, type JobError } from "../job-error.ts";
+import type { JobDependencies } from "../job-world.ts";
 import type { ObjectStore } from "../object-store.ts";
 import type { SegmentStore } from "./segment-store.ts";
 
 /** An archiver runs for months, so it opens the store again this often to pick up rotated credentials. */
-const REOPEN_MS = 300_000;
+const REOPEN_INTERVAL_MS = 300_000;
 
 /** The store of an archiver, and what last went wrong with it. */
 export class ArchiveStore {
   readonly #open: () => Promise<ObjectStore>;
   readonly #keyFile: string | undefined;
-  readonly #world: JobWorld;
+  readonly #dependencies: JobDependencies;
   /** Each task has its own connection, so that closing one interrupts no other. */
-  readonly #tasks = new Map<string, { readonly store: ObjectStore; readonly openedMs: number }>();
+  readonly #connections = new Map<string, { readonly store: ObjectStore; readonly openedMs: number }>();
   readonly #problems = new Map<string, JobError>();
 
-  constructor(open: () => Promise<ObjectStore>, keyFile: string | undefined, world: JobWorld) {
+  constructor(open: () => Promise<ObjectStore>, keyFile: string | undefined, dependencies: JobDependencies) {
     this.#open = open;
     this.#keyFile = keyFile;
-    this.#world = world;
+    this.#dependencies = dependencies;
   }
 
   get problem(): JobError | undefined {
@@ -26,17 +26,18 @@ export class ArchiveStore {
   }
 
   /** Runs one step of a task. If it fails, the result is undefined and `problem` says why. */
-  async attempt<T>(task: "upload" | "survey", work: (store: SegmentStore) => Promise<T>): Promise<T | undefined> {
+  async attempt<T>(task: "upload" | "scan", work: (store: SegmentStore) => Promise<T>): Promise<T | undefined> {
     try {
-      if (performance.now() - (this.#tasks.get(task)?.openedMs ?? Infinity) > REOPEN_MS) this.#close(task);
-      const opened = this.#tasks.get(task) ?? { store: await this.#open(), openedMs: performance.now() };
-      this.#tasks.set(task, opened);
-      const result = await work({ store: opened.store, keyFile: this.#keyFile, world: this.#world });
+      if (performance.now() - (this.#connections.get(task)?.openedMs ?? Infinity) > REOPEN_INTERVAL_MS)
+        this.#close(task);
+      const connection = this.#connections.get(task) ?? { store: await this.#open(), openedMs: performance.now() };
+      this.#connections.set(task, connection);
+      const result = await work({ store: connection.store, keyFile: this.#keyFile, dependencies: this.#dependencies });
       this.#problems.delete(task);
       return result;
     } catch (error) {
-      const problem = jobErrorOf(error);
-      if (problem.code !== this.#problems.get(task)?.code) this.#world.log(`${problem.message}; retrying`);
+      const problem = toJobError(error);
+      if (problem.code !== this.#problems.get(task)?.code) this.#dependencies.log(`${problem.message}; retrying`);
       this.#problems.set(task, problem);
       this.#close(task);
       return undefined;
@@ -44,17 +45,17 @@ export class ArchiveStore {
   }
 
   /** Runs a request of a user, whose failure is not the archiver's problem. */
-  async once<T>(work: (store: SegmentStore) => Promise<T>): Promise<T> {
+  async runOnce<T>(work: (store: SegmentStore) => Promise<T>): Promise<T> {
     const store = await this.#open();
-    return work({ store, keyFile: this.#keyFile, world: this.#world }).finally(() => store.close());
+    return work({ store, keyFile: this.#keyFile, dependencies: this.#dependencies }).finally(() => store.close());
   }
 
   close(): void {
-    for (const task of this.#tasks.keys()) this.#close(task);
+    for (const task of this.#connections.keys()) this.#close(task);
   }
 
   #close(task: string): void {
-    this.#tasks.get(task)?.store.close();
-    this.#tasks.delete(task);
+    this.#connections.get(task)?.store.close();
+    this.#connections.delete(task);
   }
 }

@@ -1,4 +1,4 @@
-import { isAboutObject, JobError, jobErrorOf } from "../job-error.ts";
+import { isObjectError, JobError, toJobError } from "../job-error.ts";
 import type { JobEnvironment } from "../job-result.ts";
 import type { StoreFlags } from "../open-store.ts";
 import { runJob } from "../run-job.ts";
@@ -13,17 +13,17 @@ export interface ArchiveVerifyFlags extends StoreFlags, Timeline {
 
 /** Rebuilds a revision from the archive as a restore would, checks the snapshot, and discards it. */
 export function archiveVerify(flags: ArchiveVerifyFlags, environment: JobEnvironment): Promise<number> {
-  return runJob(flags, environment, async (open, world) => {
+  return runJob(flags, environment, async (open, dependencies) => {
     const { revision, clusterUid: clusterUID, clusterId: clusterID, encryptionKeyFile: keyFile, workFolder } = flags;
-    const from = { store: await open(), keyFile, world };
+    const segmentStore = { store: await open(), keyFile, dependencies };
     try {
-      const { spooled } = await rebuildSnapshot(from, flags, { revision, clusterUID, clusterID }, workFolder);
+      const { spooled } = await rebuildSnapshot(segmentStore, flags, { revision, clusterUID, clusterID }, workFolder);
       await spooled.file.close();
-      await world.disk.remove(spooled.file.path);
+      await dependencies.disk.remove(spooled.file.path);
     } catch (error) {
-      const failure = jobErrorOf(error);
-      const isAboutArchive = isAboutObject(failure) || failure.code === "TargetNotCovered";
-      throw isAboutArchive ? new JobError("ArchiveBroken", failure.message, { cause: error }) : error;
+      const failure = toJobError(error);
+      const isArchiveError = isObjectError(failure) || failure.code === "TargetNotCovered";
+      throw isArchiveError ? new JobError("ArchiveBroken", failure.message, { cause: error }) : error;
     }
     return { ok: true, command: "archive-verify", revision };
   });

@@ -1,5 +1,5 @@
 import { VOLUME_SCHEME, type Manifest } from "../../types/manifest.ts";
-import { listBackups, manifestOf, skipCause, type ListedBackup } from "../list-backups.ts";
+import { listBackups, usableManifest, skipCause, type ListedBackup } from "../list-backups.ts";
 import type { ObjectStore } from "../object-store.ts";
 import {
   archivePrefix,
@@ -35,7 +35,7 @@ export type ArchiveFolder = Pick<Catalog, "timeline" | "segments" | "untimed" | 
 export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster): Promise<readonly Catalog[]> {
   const folders = await listArchive(store, cluster);
   const backups = folders.length === 0 ? [] : await listBackups(store, backupPrefix(cluster));
-  return folders.map((folder) => catalogOf(folder, backups));
+  return folders.map((folder) => buildCatalog(folder, backups));
 }
 
 /** Lists the folders of a cluster's timelines. It returns the objects in `known` for unchanged segments, which saves memory. */
@@ -54,8 +54,8 @@ export async function listArchive(
     folders.set(name, folder);
     if (untimed) folder.untimed.push({ ...untimed.span, key });
     if (!segment) continue;
-    const [{ first, last, timeMs }, before] = [segment.span, known?.get(key)];
-    folder.segments.push(before?.size === size ? before : { first, last, timeMs, key, size });
+    const [{ first, last, timeMs }, knownSegment] = [segment.span, known?.get(key)];
+    folder.segments.push(knownSegment?.size === size ? knownSegment : { first, last, timeMs, key, size });
     if (isArchived) folder.unreadable.set(key, IN_ARCHIVE_TIER);
   }
   return [...folders.values()].filter(({ segments }) => segments.length > 0);
@@ -70,14 +70,14 @@ export function backupPrefix({ namespace, cluster, clusterUid }: ArchivedCluster
  * Adds a timeline's backups to its folder. Only backups from a running member count: a volume may hold writes that were
  * never committed, and a rebuilt backup is new by its date and old by its data.
  */
-export function catalogOf(folder: ArchiveFolder, backups: readonly ListedBackup[]): Catalog {
+export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBackup[]): Catalog {
   const { clusterUid, clusterId } = folder.timeline;
   const unreadable = new Map(folder.unreadable);
   const bases: Manifest[] = [];
   const skipped: string[] = [];
-  for (const backup of backups.filter(({ place }) => place.clusterUid === clusterUid)) {
+  for (const backup of backups.filter(({ location }) => location.clusterUid === clusterUid)) {
     const { key, snapshot, manifestFile } = backup;
-    const manifest = manifestOf(backup);
+    const manifest = usableManifest(backup);
     if (!manifest && manifestFile) skipped.push(skipCause(backup));
     if (manifest?.clusterID !== clusterId || manifest.endpoint.startsWith(VOLUME_SCHEME)) continue;
     bases.push({ ...manifest, key });
@@ -94,7 +94,7 @@ export function catalogOf(folder: ArchiveFolder, backups: readonly ListedBackup[
 }
 
 /** A catalog without the files that cannot be read. */
-export function readablePart(catalog: Catalog): Catalog {
+export function withoutUnreadableFiles(catalog: Catalog): Catalog {
   const { segments, bases, unreadable } = catalog;
   if (unreadable.size === 0) return catalog;
   const isReadable = ({ key }: { readonly key: string }): boolean => !unreadable.has(key);

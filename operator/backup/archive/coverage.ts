@@ -1,5 +1,5 @@
 import type { Manifest } from "../../types/manifest.ts";
-import { readablePart, type Catalog } from "./catalog.ts";
+import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import type { StoredSegment, TimeSpan } from "./segment-name.ts";
 
 /** A mark that is this much later than a backup's completion has at least the backup's revision, even if clocks differ. */
@@ -23,11 +23,11 @@ export interface Gap {
 
 /** The windows of a timeline, oldest first. They decide both what the status offers and what a rebuild accepts. */
 export function windowsOf(catalog: Catalog): readonly Window[] {
-  const { segments, bases, untimed } = readablePart(catalog);
+  const { segments, bases, untimed } = withoutUnreadableFiles(catalog);
   const windows: Window[] = [];
   for (const { revision: first, completedAt } of bases) {
     if (first <= (windows.at(-1)?.last ?? 0)) continue;
-    const last = chainFrom(segments, first).at(-1)?.last ?? first;
+    const last = segmentChain(segments, first).at(-1)?.last ?? first;
     const times = markedTimes(segments, { first, last }, Date.parse(completedAt) + CLOCK_MARGIN_MS);
     windows.push({ first, last, times, untimed: times ? spansWithin(untimed, times) : [] });
   }
@@ -38,17 +38,17 @@ export function windowsOf(catalog: Catalog): readonly Window[] {
  * The newest backup from which the segments reach a revision. Undefined if no window has the revision. A change of users
  * raises no revision, so a backup from after `timeMs` is used only if the window has no other.
  */
-export function baseFor(catalog: Catalog, revision: number, timeMs = Infinity): Manifest | undefined {
+export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infinity): Manifest | undefined {
   const window = windowsOf(catalog).find(({ first, last }) => first <= revision && revision <= last);
   if (!window) return undefined;
-  const bases = readablePart(catalog).bases.filter(
+  const bases = withoutUnreadableFiles(catalog).bases.filter(
     (base) => window.first <= base.revision && base.revision <= revision,
   );
   return bases.findLast(({ startedAt }) => Date.parse(startedAt) <= timeMs) ?? bases[0];
 }
 
 /** The segments that lead on from a revision without a gap, up to `until`. Where two archivers overlap, it takes the first. */
-export function chainFrom(
+export function segmentChain(
   segments: readonly StoredSegment[],
   revision: number,
   until = Infinity,
@@ -65,7 +65,7 @@ export function chainFrom(
 }
 
 /** The highest revision of all segments, readable or not. It is 0 without segments. */
-export function lastRevision({ segments }: Pick<Catalog, "segments">): number {
+export function lastArchivedRevision({ segments }: Pick<Catalog, "segments">): number {
   return segments.reduce((end, { last }) => Math.max(end, last), 0);
 }
 
@@ -75,7 +75,7 @@ export function lastMarkMs({ segments }: Pick<Catalog, "segments">): number {
 }
 
 /** The timeline whose segments end last. */
-export function latestOf(catalogs: readonly Catalog[]): Catalog | undefined {
+export function latestCatalog(catalogs: readonly Catalog[]): Catalog | undefined {
   return catalogs.toSorted((a, b) => lastMarkMs(b) - lastMarkMs(a))[0];
 }
 
@@ -83,10 +83,10 @@ export function latestOf(catalogs: readonly Catalog[]): Catalog | undefined {
 export function lastGap(catalog: Catalog): Gap | undefined {
   const [oldest] = catalog.segments;
   if (!oldest) return undefined;
-  const end = lastRevision(catalog);
-  const withRows = readablePart(catalog).segments.filter(({ first, last }) => first <= last);
+  const end = lastArchivedRevision(catalog);
+  const nonEmptySegments = withoutUnreadableFiles(catalog).segments.filter(({ first, last }) => first <= last);
   let [reached, gap]: [number, Gap | undefined] = [oldest.first - 1, undefined];
-  for (const { first, last } of [...withRows, { first: end + 1, last: end }]) {
+  for (const { first, last } of [...nonEmptySegments, { first: end + 1, last: end }]) {
     if (first > reached + 1) gap = { first: reached + 1, last: first - 1 };
     reached = Math.max(reached, last);
   }
@@ -104,12 +104,12 @@ function markedTimes(segments: readonly StoredSegment[], { first, last }: Gap, n
 
 /** Cuts the spans to `times`, and joins those that overlap. */
 function spansWithin(spans: readonly TimeSpan[], times: TimeSpan): readonly TimeSpan[] {
-  const joined: TimeSpan[] = [];
+  const merged: TimeSpan[] = [];
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const [fromMs, toMs] = [Math.max(span.fromMs, times.fromMs), Math.min(span.toMs, times.toMs)];
     if (fromMs >= toMs) continue;
-    const before = fromMs < (joined.at(-1)?.toMs ?? 0) ? joined.pop() : undefined;
-    joined.push({ fromMs: before?.fromMs ?? fromMs, toMs: Math.max(before?.toMs ?? 0, toMs) });
+    const overlapping = fromMs < (merged.at(-1)?.toMs ?? 0) ? merged.pop() : undefined;
+    merged.push({ fromMs: overlapping?.fromMs ?? fromMs, toMs: Math.max(overlapping?.toMs ?? 0, toMs) });
   }
-  return joined;
+  return merged;
 }

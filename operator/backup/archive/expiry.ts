@@ -4,10 +4,10 @@ import type { StoredSegment } from "./segment-name.ts";
 /** The keys of the files that retention deletes, oldest first. An untimed span expires with the segments around it. */
 export function expiredKeys(catalog: Catalog, keepMs: number, nowMs: number): ReadonlySet<string> {
   const keys = new Set(expiredSegments(catalog, keepMs, nowMs).map(({ key }) => key));
-  const keptFromMs = catalog.segments
+  const oldestRetainedMs = catalog.segments
     .filter(({ key, timeMs }) => timeMs > 0 && !keys.has(key))
     .reduce((first, { timeMs }) => Math.min(first, timeMs), Infinity);
-  for (const { key, toMs } of catalog.untimed) if (toMs < keptFromMs) keys.add(key);
+  for (const { key, toMs } of catalog.untimed) if (toMs < oldestRetainedMs) keys.add(key);
   return keys;
 }
 
@@ -24,10 +24,13 @@ function expiredSegments(
   if (segments.every(({ timeMs }) => isOld(timeMs))) return segments;
   // A skipped backup may be the oldest one, and may become readable again.
   const oldest = skipped.length === 0 ? bases[0] : undefined;
-  const cut = bases.findLast(({ completedAt }) => isOld(Date.parse(completedAt))) ?? oldest;
+  const cutoffBackup = bases.findLast(({ completedAt }) => isOld(Date.parse(completedAt))) ?? oldest;
   // A segment without rows still shows that nothing was written after the backup.
-  if (cut) return segments.filter(({ last, timeMs }) => last <= cut.revision && timeMs < Date.parse(cut.startedAt));
+  if (cutoffBackup)
+    return segments.filter(
+      ({ last, timeMs }) => last <= cutoffBackup.revision && timeMs < Date.parse(cutoffBackup.startedAt),
+    );
   // A segment without a mark has the time 0, so its position decides.
-  const lastOld = segments.findLastIndex(({ timeMs }) => timeMs > 0 && isOld(timeMs));
-  return segments.slice(0, lastOld + 1).filter(({ timeMs }) => isOld(timeMs));
+  const lastOldIndex = segments.findLastIndex(({ timeMs }) => timeMs > 0 && isOld(timeMs));
+  return segments.slice(0, lastOldIndex + 1).filter(({ timeMs }) => isOld(timeMs));
 }

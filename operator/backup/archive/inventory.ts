@@ -1,7 +1,7 @@
 import { encryptionKeys } from "../encryption-keys.ts";
-import { jobErrorOf } from "../job-error.ts";
+import { toJobError } from "../job-error.ts";
 import { listBackups, type ListedBackup } from "../list-backups.ts";
-import { backupPrefix, catalogOf, listArchive, type Catalog } from "./catalog.ts";
+import { backupPrefix, buildCatalog, listArchive, type Catalog } from "./catalog.ts";
 import { expiredKeys } from "./expiry.ts";
 import type { SegmentHeader } from "./segment-format.ts";
 import type { StoredSegment, StoredUntimedSpan, Timeline } from "./segment-name.ts";
@@ -9,7 +9,7 @@ import { readSegment, type SegmentStore } from "./segment-store.ts";
 import { UnreadableFilesError } from "./unreadable-files.ts";
 
 /** What one round of the scrub reads. A larger segment uses up the next rounds too. */
-const SCRUB = { segments: 60, bytes: 2 * 2 ** 20 } as const;
+const SCRUB_BUDGET = { segments: 60, bytes: 2 * 2 ** 20 } as const;
 
 /** What an archiver knows of its timeline in the store: its uploads, the last listing, and what it has read back. */
 export class Inventory {
@@ -46,12 +46,12 @@ export class Inventory {
     this.#catalog = undefined;
   }
 
-  async listBackups({ store, keyFile, world }: SegmentStore): Promise<void> {
-    const known = new Set(this.catalog.skipped);
-    this.#recipients = keyFile === undefined ? [] : (await encryptionKeys(world, keyFile)).recipients;
+  async listBackups({ store, keyFile, dependencies }: SegmentStore): Promise<void> {
+    const knownCauses = new Set(this.catalog.skipped);
+    this.#recipients = keyFile === undefined ? [] : (await encryptionKeys(dependencies, keyFile)).recipients;
     this.#backups = await listBackups(store, backupPrefix(this.#timeline), this.#backups);
     this.#catalog = undefined;
-    for (const cause of this.catalog.skipped) if (!known.has(cause)) this.#log(`skipping a backup: ${cause}`);
+    for (const cause of this.catalog.skipped) if (!knownCauses.has(cause)) this.#log(`skipping a backup: ${cause}`);
   }
 
   /**
@@ -62,29 +62,31 @@ export class Inventory {
     // A listing may lack what is uploaded while it runs.
     const missing = new Set(this.#segments.keys());
     const folders = await listArchive(store, this.#timeline, this.#segments);
-    const own = folders.find(({ timeline }) => timeline.clusterId === this.#timeline.clusterId);
-    for (const found of own?.segments ?? []) {
-      const { key, size } = found;
+    const currentFolder = folders.find(({ timeline }) => timeline.clusterId === this.#timeline.clusterId);
+    for (const listedSegment of currentFolder?.segments ?? []) {
+      const { key, size } = listedSegment;
       missing.delete(key);
       if ((this.#segments.get(key)?.size ?? size) !== size) this.#damaged.set(key, "its size has changed");
-      this.#segments.set(key, found);
+      this.#segments.set(key, listedSegment);
     }
-    for (const span of own?.untimed ?? []) this.#untimed.set(span.key, span);
-    const unavailable = new Map(own?.unreadable);
+    for (const span of currentFolder?.untimed ?? []) this.#untimed.set(span.key, span);
+    const unavailable = new Map(currentFolder?.unreadable);
     for (const key of missing) unavailable.set(key, "it was deleted from the store");
     this.#unavailable = unavailable;
     this.#catalog = undefined;
-    return folders.filter((folder) => folder !== own).map((folder) => catalogOf(folder, this.#backups));
+    return folders.filter((folder) => folder !== currentFolder).map((folder) => buildCatalog(folder, this.#backups));
   }
 
   /** Deletes what retention does not keep, in this timeline and in the `earlier` ones. The next listing finds what is left. */
   async deleteExpired(
     { store }: SegmentStore,
-    earlier: readonly Catalog[],
+    earlierCatalogs: readonly Catalog[],
     keepMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const keys = new Set([...earlier, this.catalog].flatMap((each) => [...expiredKeys(each, keepMs, Date.now())]));
+    const keys = new Set(
+      [...earlierCatalogs, this.catalog].flatMap((catalog) => [...expiredKeys(catalog, keepMs, Date.now())]),
+    );
     // The newest one says where to continue.
     keys.delete(this.catalog.segments.at(-1)?.key ?? "");
     if (keys.size === 0) return;
@@ -97,31 +99,31 @@ export class Inventory {
       this.#deletionFailure = undefined;
     } catch (error) {
       // A store with a retention lock refuses deletions, and the archive works all the same.
-      const { code, message } = jobErrorOf(error);
+      const { code, message } = toJobError(error);
       if (code !== this.#deletionFailure) this.#log(`cannot delete the expired files: ${message}`);
       this.#deletionFailure = code;
     }
   }
 
   /** Reads the next segments back, from the newest to the oldest and then from the newest again. */
-  async scrub(from: SegmentStore): Promise<void> {
+  async scrub(segmentStore: SegmentStore): Promise<void> {
     if (this.#scrubQueue.length === 0) this.#scrubQueue = [...this.catalog.segments];
-    this.#scrubBytes = Math.min(0, this.#scrubBytes) + SCRUB.bytes;
-    for (let count = 0; count < SCRUB.segments && this.#scrubBytes > 0;) {
+    this.#scrubBytes = Math.min(0, this.#scrubBytes) + SCRUB_BUDGET.bytes;
+    for (let count = 0; count < SCRUB_BUDGET.segments && this.#scrubBytes > 0;) {
       const segment = this.#scrubQueue.pop();
       if (!segment) return;
       if (this.#unavailable.has(segment.key)) continue;
       count++;
       this.#scrubBytes -= segment.size;
-      await this.verify(from, segment);
+      await this.verify(segmentStore, segment);
     }
   }
 
   /** Reads a segment back, and notes whether that worked. */
-  async verify(from: SegmentStore, segment: StoredSegment): Promise<SegmentHeader | undefined> {
+  async verify(segmentStore: SegmentStore, segment: StoredSegment): Promise<SegmentHeader | undefined> {
     const { key } = segment;
     try {
-      const { header } = await readSegment(from, segment);
+      const { header } = await readSegment(segmentStore, segment);
       if (this.#damaged.delete(key)) this.#catalog = undefined;
       return header;
     } catch (error) {
@@ -139,13 +141,13 @@ export class Inventory {
       segments: [...this.#segments.values()],
       untimed: [...this.#untimed.values()],
     };
-    const catalog = catalogOf(
+    const catalog = buildCatalog(
       { ...folder, unreadable: new Map([...this.#damaged, ...this.#unavailable]) },
       this.#backups,
     );
-    const locked = catalog.bases
+    const undecryptable = catalog.bases
       .filter(({ encryptedFor }) => encryptedFor !== undefined && !this.#recipients.includes(encryptedFor))
       .map(({ key }) => [key, "none of the store's keys can decrypt it"] as const);
-    return { ...catalog, unreadable: new Map([...catalog.unreadable, ...locked]) };
+    return { ...catalog, unreadable: new Map([...catalog.unreadable, ...undecryptable]) };
   }
 }

@@ -1,49 +1,49 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
 
-const REQUESTS_MAX = 16;
+const MAX_CONCURRENT_REQUESTS = 16;
 /** A segment waits this long for the last answers. A lease without one gets a default time when it is restored. */
-const PATIENCE_MS = 5000;
+const FINISH_TIMEOUT_MS = 5000;
 const RETRY_MS = 200;
 
 /** The granted times of the leases of one segment. It asks as soon as a write names a lease, because the lease may expire soon. */
-export class LeaseTimes {
+export class LeaseTtls {
   readonly #feed: Pick<ChangeFeed, "leaseSeconds">;
   readonly #seconds = new Map<bigint, number>();
   readonly #waiting = new Set<bigint>();
   readonly #workers = new Set<Promise<void>>();
-  #isOver = false;
+  #isFinished = false;
 
   constructor(feed: Pick<ChangeFeed, "leaseSeconds">) {
     this.#feed = feed;
   }
 
-  ask(id: bigint): void {
+  request(id: bigint): void {
     if (this.#seconds.has(id)) return;
     this.#seconds.set(id, 0);
     this.#waiting.add(id);
-    if (this.#workers.size >= REQUESTS_MAX) return;
-    const worker: Promise<void> = this.#work().finally(() => this.#workers.delete(worker));
+    if (this.#workers.size >= MAX_CONCURRENT_REQUESTS) return;
+    const worker: Promise<void> = this.#runWorker().finally(() => this.#workers.delete(worker));
     this.#workers.add(worker);
   }
 
   /** The times that are known, by ID. */
   async finish(): Promise<Record<string, number>> {
-    await Promise.race([Promise.all(this.#workers), sleep(PATIENCE_MS, undefined, { ref: false })]);
-    this.#isOver = true;
+    await Promise.race([Promise.all(this.#workers), sleep(FINISH_TIMEOUT_MS, undefined, { ref: false })]);
+    this.#isFinished = true;
     this.#waiting.clear();
     return Object.fromEntries(
       [...this.#seconds].flatMap(([id, seconds]) => (seconds > 0 ? [[String(id), seconds]] : [])),
     );
   }
 
-  async #work(): Promise<void> {
+  async #runWorker(): Promise<void> {
     for (const id of this.#waiting) {
       this.#waiting.delete(id);
       const seconds = await this.#feed.leaseSeconds(id).catch(() => undefined);
       if (seconds !== undefined) this.#seconds.set(id, seconds);
-      else if (!this.#isOver)
-        await sleep(RETRY_MS, undefined, { ref: false }).then(() => this.#isOver || this.#waiting.add(id));
+      else if (!this.#isFinished)
+        await sleep(RETRY_MS, undefined, { ref: false }).then(() => this.#isFinished || this.#waiting.add(id));
     }
   }
 }

@@ -16,7 +16,7 @@ import type { NewerRows } from "./newer-rows.ts";
 const UNKNOWN_LEASE_SECONDS = 60;
 
 /** A base backup and the rows that follow it. `changed` has the newest row of each key that the segments change. */
-export interface MergeParts {
+export interface MergeInputs {
   readonly base: BboltReader;
   readonly baseRevision: number;
   readonly newer: NewerRows;
@@ -25,31 +25,31 @@ export interface MergeParts {
 }
 
 /** The database that the cluster would have if it had stopped at the target and been compacted there, in pieces. */
-export async function* mergedDatabase(parts: MergeParts): AsyncGenerator<Uint8Array> {
-  const revision = await noteBaseHistory(parts);
+export async function* mergedDatabase(inputs: MergeInputs): AsyncGenerator<Uint8Array> {
+  const revision = await recordBaseHistory(inputs);
   // A wrong revision in the manifest would skip writes, or repeat them.
-  if (revision !== parts.baseRevision)
+  if (revision !== inputs.baseRevision)
     throw new JobError(
       "Damaged",
-      `it has revision ${String(revision)}, and its manifest says ${String(parts.baseRevision)}`,
+      `it has revision ${String(revision)}, and its manifest says ${String(inputs.baseRevision)}`,
     );
-  const buckets = await parts.base.buckets();
-  const layout = await layOutDatabase(buckets, slices(parts, buckets), MIN_LEAF_BYTES);
-  yield* databaseChunks(layout, buckets, slices(parts, buckets));
+  const buckets = await inputs.base.buckets();
+  const layout = await layOutDatabase(buckets, mergedRowBatches(inputs, buckets), MIN_LEAF_BYTES);
+  yield* databaseChunks(layout, buckets, mergedRowBatches(inputs, buckets));
 }
 
 /**
  * Up to its last compaction, the base has one row for each key. Only the keys with later rows have to be remembered.
  * Returns the base's revision.
  */
-async function noteBaseHistory({ base, baseRevision, changed }: MergeParts): Promise<number> {
-  const compacted = await valueOf(base, "meta", META.finishedCompactRevision);
-  const scheduled = await valueOf(base, "meta", META.scheduledCompactRevision);
-  const finished = compacted ? revisionOf(compacted).main : 0;
-  let newest = Math.max(1, finished, scheduled ? revisionOf(scheduled).main : 0);
+async function recordBaseHistory({ base, baseRevision, changed }: MergeInputs): Promise<number> {
+  const compacted = await readValue(base, "meta", META.finishedCompactRevision);
+  const scheduled = await readValue(base, "meta", META.scheduledCompactRevision);
+  const finished = compacted ? parseRevisionKey(compacted).main : 0;
+  let newest = Math.max(1, finished, scheduled ? parseRevisionKey(scheduled).main : 0);
   for await (const rows of base.rows("key"))
     for (const [name, record] of rows) {
-      const revision = revisionOf(name);
+      const revision = parseRevisionKey(name);
       if (revision.main <= finished) continue;
       newest = Math.max(newest, revision.main);
       const { key } = decodeRecord(record);
@@ -58,24 +58,27 @@ async function noteBaseHistory({ base, baseRevision, changed }: MergeParts): Pro
   return newest;
 }
 
-async function* slices(parts: MergeParts, buckets: readonly string[]): AsyncGenerator<readonly SnapshotRow[]> {
-  const { base, newer } = parts;
+async function* mergedRowBatches(
+  inputs: MergeInputs,
+  buckets: readonly string[],
+): AsyncGenerator<readonly SnapshotRow[]> {
+  const { base, newer } = inputs;
   const baseLeases = new Set<bigint>();
   for (const bucket of buckets) {
-    const inBucket = ([key, value]: BboltRow): SnapshotRow => ({ bucket, key, value });
+    const toSnapshotRow = ([key, value]: BboltRow): SnapshotRow => ({ bucket, key, value });
     if (bucket === "key") {
       for await (const rows of base.rows(bucket))
-        yield rows.filter((row) => stays(parts, row, baseLeases)).map(inBucket);
+        yield rows.filter((row) => keepBaseRow(inputs, row, baseLeases)).map(toSnapshotRow);
       yield* newer.slices();
-    } else if (bucket === "lease") yield sorted(await leaseRows(parts, baseLeases)).map(inBucket);
-    else if (bucket === "meta") yield sorted(await metaRows(parts)).map(inBucket);
-    else if (bucket !== "alarm") for await (const rows of base.rows(bucket)) yield rows.map(inBucket);
+    } else if (bucket === "lease") yield sortByKey(await leaseRows(inputs, baseLeases)).map(toSnapshotRow);
+    else if (bucket === "meta") yield sortByKey(await metaRows(inputs)).map(toSnapshotRow);
+    else if (bucket !== "alarm") for await (const rows of base.rows(bucket)) yield rows.map(toSnapshotRow);
   }
 }
 
 /** Whether a row of the base is its key's newest. If so, its lease is added to `leases`. */
-function stays({ changed, target }: MergeParts, [name, record]: BboltRow, leases: Set<bigint>): boolean {
-  const { main, sub, isTombstone } = revisionOf(name);
+function keepBaseRow({ changed, target }: MergeInputs, [name, record]: BboltRow, leases: Set<bigint>): boolean {
+  const { main, sub, isTombstone } = parseRevisionKey(name);
   if (isTombstone) return main === target;
   const { key, lease } = decodeRecord(record);
   const newest = changed.get(key);
@@ -85,41 +88,44 @@ function stays({ changed, target }: MergeParts, [name, record]: BboltRow, leases
 }
 
 /** A key whose lease has no row would never expire. A lease without keys is left out, because it may have been revoked. */
-async function leaseRows({ base, newer }: MergeParts, baseLeases: ReadonlySet<bigint>): Promise<readonly BboltRow[]> {
+async function leaseRows({ base, newer }: MergeInputs, baseLeases: ReadonlySet<bigint>): Promise<readonly BboltRow[]> {
   const seconds = new Map([...[...baseLeases].map((id) => [id, 0] as const), ...newer.leases]);
   for await (const rows of base.rows("lease"))
     for (const [, value] of rows) {
       const { id, ttlSeconds } = decodeLease(value);
       if (seconds.get(id) === 0) seconds.set(id, ttlSeconds);
     }
-  return [...seconds].map(([id, granted]) => {
-    return [leaseKey(id), encodeLease({ id, ttlSeconds: granted || UNKNOWN_LEASE_SECONDS, remainingTtlSeconds: 0 })];
+  return [...seconds].map(([id, grantedSeconds]) => {
+    return [
+      leaseKey(id),
+      encodeLease({ id, ttlSeconds: grantedSeconds || UNKNOWN_LEASE_SECONDS, remainingTtlSeconds: 0 }),
+    ];
   });
 }
 
-async function metaRows({ base, target }: MergeParts): Promise<readonly BboltRow[]> {
+async function metaRows({ base, target }: MergeInputs): Promise<readonly BboltRow[]> {
   const replaced = [META.scheduledCompactRevision, META.finishedCompactRevision];
-  const rows = await allRows(base, "meta");
+  const rows = await readAllRows(base, "meta");
   return [
     ...rows.filter(([key]) => !replaced.some((name) => equalBytes(name, key))),
     ...replaced.map((name) => [name, encodeRevision(target, 0, false)] as const),
   ];
 }
 
-async function valueOf(reader: BboltReader, bucket: string, name: Uint8Array): Promise<Uint8Array | undefined> {
-  return (await allRows(reader, bucket)).find(([key]) => equalBytes(key, name))?.[1];
+async function readValue(reader: BboltReader, bucket: string, name: Uint8Array): Promise<Uint8Array | undefined> {
+  return (await readAllRows(reader, bucket)).find(([key]) => equalBytes(key, name))?.[1];
 }
 
-async function allRows(reader: BboltReader, bucket: string): Promise<readonly BboltRow[]> {
-  const all: BboltRow[] = [];
-  for await (const rows of reader.rows(bucket)) all.push(...rows);
-  return all;
+async function readAllRows(reader: BboltReader, bucket: string): Promise<readonly BboltRow[]> {
+  const bucketRows: BboltRow[] = [];
+  for await (const rows of reader.rows(bucket)) bucketRows.push(...rows);
+  return bucketRows;
 }
 
-function sorted(rows: readonly BboltRow[]): readonly BboltRow[] {
+function sortByKey(rows: readonly BboltRow[]): readonly BboltRow[] {
   return rows.toSorted(([a], [b]) => Buffer.compare(a, b));
 }
 
-function revisionOf(name: Uint8Array): RevisionKey {
+function parseRevisionKey(name: Uint8Array): RevisionKey {
   return must(decodeRevision(name), "the base was checked, so its rows are named by revisions");
 }

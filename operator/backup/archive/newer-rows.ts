@@ -3,8 +3,8 @@ import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { DiskFile } from "../../../server/ports/disk.ts";
 import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
-import { readablePart } from "./catalog.ts";
-import { chainFrom } from "./coverage.ts";
+import { withoutUnreadableFiles } from "./catalog.ts";
+import { segmentChain } from "./coverage.ts";
 import type { Point } from "./resolve-target.ts";
 import type { Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
@@ -13,7 +13,7 @@ import { UnreadableFilesError } from "./unreadable-files.ts";
 
 const SEGMENTS_IN_FLIGHT = 3;
 /** A kept row on disk: the lengths of its key and its record, and then both. */
-const LENGTHS_BYTES = 5;
+const ROW_HEADER_BYTES = 5;
 
 /**
  * The rows after a base backup that are still current at a target revision. The segments are read newest first, so the first
@@ -36,21 +36,21 @@ export class NewerRows {
   }
 
   /** Reads the segments from `baseRevision` to the target. If any is damaged, the error has all that are. */
-  async read(from: SegmentStore, { catalog, revision }: Point, baseRevision: number): Promise<void> {
-    const chain = chainFrom(readablePart(catalog).segments, baseRevision, revision);
+  async read(segmentStore: SegmentStore, { catalog, revision }: Point, baseRevision: number): Promise<void> {
+    const chain = segmentChain(withoutUnreadableFiles(catalog).segments, baseRevision, revision);
     const fetch = (segment: StoredSegment): Promise<Segment | Error> =>
-      readSegment(from, segment).catch((error: unknown) => error as Error);
-    const ahead = chain.slice(-SEGMENTS_IN_FLIGHT).map(fetch);
+      readSegment(segmentStore, segment).catch((error: unknown) => error as Error);
+    const prefetched = chain.slice(-SEGMENTS_IN_FLIGHT).map(fetch);
     const damaged = new Map<string, string>();
-    for (const [at, stored] of [...chain.entries()].toReversed()) {
-      const segment = await ahead.pop();
-      from.world.countBytes?.(stored.size);
-      const upcoming = chain[at - SEGMENTS_IN_FLIGHT];
-      if (upcoming) ahead.unshift(fetch(upcoming));
+    for (const [index, stored] of [...chain.entries()].toReversed()) {
+      const segment = await prefetched.pop();
+      segmentStore.dependencies.countBytes?.(stored.size);
+      const upcoming = chain[index - SEGMENTS_IN_FLIGHT];
+      if (upcoming) prefetched.unshift(fetch(upcoming));
       if (segment instanceof UnreadableFilesError && segment.code === "Damaged")
         for (const [key, cause] of segment.causes) damaged.set(key, cause);
       else if (segment instanceof Error) throw segment;
-      else if (segment) await this.#keep(segment, chain[at - 1]?.last ?? baseRevision, revision);
+      else if (segment) await this.#writeCurrentRows(segment, chain[index - 1]?.last ?? baseRevision, revision);
     }
     if (damaged.size > 0) throw new UnreadableFilesError("Damaged", damaged);
   }
@@ -61,40 +61,40 @@ export class NewerRows {
       const read = await this.#file.read(position, length);
       const bytes = Buffer.from(read.buffer, read.byteOffset, read.length);
       const rows: SnapshotRow[] = [];
-      for (let at = 0; at < length;) {
-        const recordAt = at + LENGTHS_BYTES + bytes.readUInt8(at);
-        const end = recordAt + bytes.readUInt32BE(at + 1);
+      for (let offset = 0; offset < length;) {
+        const recordOffset = offset + ROW_HEADER_BYTES + bytes.readUInt8(offset);
+        const end = recordOffset + bytes.readUInt32BE(offset + 1);
         rows.push({
           bucket: "key",
-          key: bytes.subarray(at + LENGTHS_BYTES, recordAt),
-          value: bytes.subarray(recordAt, end),
+          key: bytes.subarray(offset + ROW_HEADER_BYTES, recordOffset),
+          value: bytes.subarray(recordOffset, end),
         });
-        at = end;
+        offset = end;
       }
       yield rows;
     }
   }
 
-  async #keep({ header, rows }: Segment, after: number, target: number): Promise<void> {
+  async #writeCurrentRows({ header, rows }: Segment, afterRevision: number, target: number): Promise<void> {
     this.authRevision ??= header.authRevision;
-    const kept: Uint8Array[] = [];
+    const buffers: Uint8Array[] = [];
     for (const row of [...rows()].toReversed()) {
       const { main, sub, isTombstone, record } = row;
-      if (main <= after || main > target) continue;
+      if (main <= afterRevision || main > target) continue;
       const { key, lease } = decodeRecord(record);
       if (!this.#changed.setIfAbsent(key, row)) continue;
       // A compaction keeps the deletions of its own revision, for watchers that start there.
       if (isTombstone && main < target) continue;
       if (lease !== 0n && !this.leases.has(lease)) this.leases.set(lease, 0);
       const name = encodeRevision(main, sub, isTombstone);
-      const lengths = Buffer.allocUnsafe(LENGTHS_BYTES);
+      const lengths = Buffer.allocUnsafe(ROW_HEADER_BYTES);
       lengths.writeUInt32BE(record.length, lengths.writeUInt8(name.length));
-      kept.push(record, name, lengths);
+      buffers.push(record, name, lengths);
     }
     // The archiver may have missed a lease's time for one segment, and learned it for an earlier one.
     for (const [id, seconds] of Object.entries(header.leases))
       if (this.leases.get(BigInt(id)) === 0) this.leases.set(BigInt(id), seconds);
-    const chunk = Buffer.concat(kept.toReversed());
+    const chunk = Buffer.concat(buffers.toReversed());
     await this.#file.write([chunk], this.#position);
     this.#chunks.push({ position: this.#position, length: chunk.length });
     this.#position += chunk.length;

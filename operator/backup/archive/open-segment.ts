@@ -4,7 +4,7 @@ import { encodeRows, isUntimed, type Mark, type SegmentRow } from "./segment-for
 import type { TimeSpan } from "./segment-name.ts";
 
 /** More than a day of marks. Beyond it, the times of further writes are not noted. */
-const MARKS_MAX = 100_000;
+const MAX_MARKS = 100_000;
 
 /** The content of a segment that takes no more rows. */
 export interface SealedSegment {
@@ -49,7 +49,7 @@ export class OpenSegment {
   }
 
   /** Returns false, and adds nothing, if a revision is missing before or among the changes. */
-  add(changes: readonly KeyChange[], isWhole: boolean): boolean {
+  add(changes: readonly KeyChange[], isComplete: boolean): boolean {
     const rows: SegmentRow[] = [];
     let { main, sub } = this.#position;
     for (const change of changes) {
@@ -65,10 +65,10 @@ export class OpenSegment {
     }
     this.#position = { main, sub };
     if (rows.length > 0) this.#partial.push(encodeRows(rows));
-    if (!isWhole) return true;
-    for (const piece of this.#partial.splice(0)) {
-      this.#rows.push(piece);
-      this.bytes += piece.length;
+    if (!isComplete) return true;
+    for (const chunk of this.#partial.splice(0)) {
+      this.#rows.push(chunk);
+      this.bytes += chunk.length;
     }
     this.last = main;
     return true;
@@ -82,12 +82,12 @@ export class OpenSegment {
 
   /** Adds a mark, and returns the time since the previous one if that is untimed. */
   mark(mark: Mark): TimeSpan | undefined {
-    const before = this.#marks.at(-1);
+    const previous = this.#marks.at(-1);
     // Of several marks with one revision, the first and the last say all.
     if (this.#marks.at(-2)?.[1] === mark[1]) this.#marks.pop();
-    if (this.#marks.length >= MARKS_MAX) return undefined;
+    if (this.#marks.length >= MAX_MARKS) return undefined;
     this.#marks.push(mark);
-    return before && isUntimed(before, mark) ? { fromMs: before[0], toMs: mark[0] } : undefined;
+    return previous && isUntimed(previous, mark) ? { fromMs: previous[0], toMs: mark[0] } : undefined;
   }
 
   /** Ends this segment and begins the next. Marks of revisions that have not arrived stay for later. */

@@ -5,50 +5,59 @@ import type { ArchiveTarget } from "../../types/archive-schema.ts";
 import { ARCHIVE_ENDPOINT, type Manifest } from "../../types/manifest.ts";
 import { fetchDecrypted } from "../fetch-stored.ts";
 import { JobError } from "../job-error.ts";
-import { requireRoom } from "../require-room.ts";
-import { snapshotFacts } from "../snapshot-facts.ts";
+import { requireFreeSpace } from "../require-room.ts";
+import { readSnapshotFacts } from "../snapshot-facts.ts";
 import { spoolDatabase, type SpooledFile } from "../spool.ts";
 import type { FetchedSnapshot } from "../volume-snapshot.ts";
 import { readCatalogs, type Catalog } from "./catalog.ts";
 import { mergedDatabase } from "./merged-database.ts";
 import { NewerRows } from "./newer-rows.ts";
-import { unreadableText } from "./not-covered.ts";
+import { describeUnreadableFiles } from "./not-covered.ts";
 import { resolveTarget, type Point } from "./resolve-target.ts";
 import type { ArchivedCluster } from "./segment-name.ts";
 import type { SegmentStore } from "./segment-store.ts";
-import { avoidingUnreadable, readingFile } from "./unreadable-files.ts";
+import { retryWithoutUnreadable, withUnreadableFileErrors } from "./unreadable-files.ts";
 
 /** Builds the snapshot of a moment from the newest backup before it and the archive's segments. */
 export async function rebuildSnapshot(
-  from: SegmentStore,
+  segmentStore: SegmentStore,
   cluster: ArchivedCluster,
   target: ArchiveTarget,
   workFolder: string,
 ): Promise<FetchedSnapshot> {
-  return avoidingUnreadable(await catalogsOf(from, cluster, target), async (catalogs) =>
-    rebuild(from, await resolveTarget(from, catalogs, target), target, workFolder),
+  return retryWithoutUnreadable(await findCatalogs(segmentStore, cluster, target), async (catalogs) =>
+    rebuild(segmentStore, await resolveTarget(segmentStore, catalogs, target), target, workFolder),
   );
 }
 
 async function rebuild(
-  from: SegmentStore,
+  segmentStore: SegmentStore,
   { base, ...point }: Point & { readonly base: Manifest },
   target: ArchiveTarget,
   workFolder: string,
 ): Promise<FetchedSnapshot> {
-  const { disk, log, now } = from.world;
+  const { disk, log, now } = segmentStore.dependencies;
   const startedAt = now();
   log(`rebuilding revision ${String(point.revision)} from ${base.key}, which has revision ${String(base.revision)}`);
-  await requireRoom(from.world, workFolder, 2 * base.sizeBytes, "for the backup and the rebuilt snapshot");
+  await requireFreeSpace(
+    segmentStore.dependencies,
+    workFolder,
+    2 * base.sizeBytes,
+    "for the backup and the rebuilt snapshot",
+  );
   const [basePath, rowsPath] = [join(workFolder, "base.db"), join(workFolder, "rows")];
   try {
-    const { spooled, authRevision } = await merge(from, point, base, { basePath, rowsPath, workFolder });
-    const facts = await snapshotFacts(spooled.file);
+    const { spooled, authRevision } = await merge(segmentStore, point, base, { basePath, rowsPath, workFolder });
+    const facts = await readSnapshotFacts(spooled.file);
     const { memberID: memberId, clusterID: clusterId, clusterUID: clusterUid, serverVersion, etcdVersion } = base;
-    const users = usersText(base, target, Math.max(authRevision, point.authRevision ?? 0) > facts.authRevision);
+    const authNote = describeAuthChanges(
+      base,
+      target,
+      Math.max(authRevision, point.authRevision ?? 0) > facts.authRevision,
+    );
     const time =
       point.markedMs === undefined ? "" : `, as the cluster was at ${new Date(point.markedMs).toISOString()}`;
-    const note = `It was rebuilt from the backup ${base.backupName} and the archive${time}${users}${unreadableText([point.catalog])}`;
+    const note = `It was rebuilt from the backup ${base.backupName} and the archive${time}${authNote}${describeUnreadableFiles([point.catalog])}`;
     const source = { endpoint: ARCHIVE_ENDPOINT, memberId, clusterId, clusterUid, serverVersion, etcdVersion, note };
     return { source, startedAt, spooled, facts };
   } finally {
@@ -56,32 +65,35 @@ async function rebuild(
   }
 }
 
-function usersText({ startedAt }: Manifest, { time = "" }: ArchiveTarget, haveChanged: boolean): string {
+function describeAuthChanges({ startedAt }: Manifest, { time = "" }: ArchiveTarget, hasAuthChanged: boolean): string {
   if (Date.parse(startedAt) > Date.parse(time))
     return ". That backup was taken after the target, and the snapshot has its users and roles";
-  return haveChanged ? ". Users or roles changed after that backup, and the snapshot has the earlier ones" : "";
+  return hasAuthChanged ? ". Users or roles changed after that backup, and the snapshot has the earlier ones" : "";
 }
 
-async function catalogsOf(
+async function findCatalogs(
   { store }: SegmentStore,
-  own: ArchivedCluster,
+  archivedCluster: ArchivedCluster,
   target: ArchiveTarget,
 ): Promise<readonly Catalog[]> {
-  const { namespace = own.namespace, clusterUID: clusterUid, clusterID } = target;
-  const all = await readCatalogs(store, { namespace, cluster: own.cluster, clusterUid });
-  const catalogs = all.filter(({ timeline }) => timeline.clusterId === (clusterID ?? timeline.clusterId));
+  const { namespace = archivedCluster.namespace, clusterUID: clusterUid, clusterID } = target;
+  const allCatalogs = await readCatalogs(store, { namespace, cluster: archivedCluster.cluster, clusterUid });
+  const catalogs = allCatalogs.filter(({ timeline }) => timeline.clusterId === (clusterID ?? timeline.clusterId));
   if (catalogs.length > 0) return catalogs;
   const advice = "check the store and spec.fromArchive, and that an EtcdBackupSchedule had spec.archive";
-  throw new JobError("BackupNotFound", `${store.description} has no archive of ${namespace}/${own.cluster}: ${advice}`);
+  throw new JobError(
+    "BackupNotFound",
+    `${store.description} has no archive of ${namespace}/${archivedCluster.cluster}: ${advice}`,
+  );
 }
 
 async function merge(
-  from: SegmentStore,
+  segmentStore: SegmentStore,
   point: Point,
   { key, sizeBytes, sha256, encryptedFor, revision: baseRevision }: Manifest,
   { basePath, rowsPath, workFolder }: Readonly<Record<"basePath" | "rowsPath" | "workFolder", string>>,
 ): Promise<{ readonly spooled: SpooledFile; readonly authRevision: number }> {
-  const { disk, log } = from.world;
+  const { disk, log } = segmentStore.dependencies;
   await using files = new AsyncDisposableStack();
   await disk.remove(rowsPath);
   const changed = new ChangedKeys();
@@ -89,15 +101,15 @@ async function merge(
     files.adopt(await disk.open(rowsPath, "create"), (file) => file.close()),
     changed,
   );
-  await newer.read(from, point, baseRevision);
+  await newer.read(segmentStore, point, baseRevision);
   log(`the archive changes ${String(changed.size)} keys; fetching the backup`);
-  const spooled = await readingFile(key, async () => {
+  const spooled = await withUnreadableFileErrors(key, async () => {
     const expected = { name: "the snapshot", sha256, encryptedFor };
-    await fetchDecrypted({ ...from, object: { key, size: sizeBytes }, path: basePath, expected });
+    await fetchDecrypted({ ...segmentStore, object: { key, size: sizeBytes }, path: basePath, expected });
     const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
     log("merging the backup and the archive");
-    const pieces = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
-    return spoolDatabase(disk, join(workFolder, "snapshot.db"), pieces);
+    const chunks = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
+    return spoolDatabase(disk, join(workFolder, "snapshot.db"), chunks);
   });
   return { spooled, authRevision: newer.authRevision ?? 0 };
 }

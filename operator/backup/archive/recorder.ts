@@ -1,19 +1,19 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../server/base/message-of.ts";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
-import { LeaseTimes } from "./lease-times.ts";
+import { LeaseTtls } from "./lease-times.ts";
 import { OpenSegment } from "./open-segment.ts";
-import { encodeSegment, MARK_DISTANCE_MAX_MS, type Mark } from "./segment-format.ts";
+import { encodeSegment, MAX_MARK_DISTANCE_MS, type Mark } from "./segment-format.ts";
 import type { Uploader } from "./uploader.ts";
 
 const SEGMENT_BYTES = 8 * 2 ** 20;
-const MARK_EVERY_MS = 1000;
-const AUTH_EVERY_MS = 60_000;
+const MARK_INTERVAL_MS = 1000;
+const AUTH_POLL_INTERVAL_MS = 60_000;
 /** An idle cluster gets a segment with marks alone this often. */
 const IDLE_PERIOD_MS = 300_000;
 const RETRY_MS = 500;
 /** A failure is over when a read succeeds this much later, and nothing has failed meanwhile. */
-const QUIET_MS = 3000;
+const FAILURE_CLEAR_MS = 3000;
 
 export interface RecorderOptions {
   readonly feed: ChangeFeed;
@@ -32,37 +32,37 @@ export interface RecorderStart {
 /** Watches a cluster, and cuts its changes into segments. It only reads, so nothing here can hold the cluster up. */
 export class Recorder {
   /** The latest read of the cluster's revision. */
-  latest: Mark | undefined;
+  latestMark: Mark | undefined;
   /** The latest read of the revision of the users and roles. */
   authRevision: number | undefined;
   readonly #options: RecorderOptions;
-  readonly #open: OpenSegment;
-  #leases: LeaseTimes;
+  readonly #openSegment: OpenSegment;
+  #leases: LeaseTtls;
   #failure: { readonly message: string; readonly atMs: number } | undefined;
   /** The first segment is stored at once, so that the archive has a beginning. */
-  #isMarkWanted = true;
+  #shouldSealAtNextMark = true;
   #sealedMs = performance.now();
   /** The time of the last segment's latest mark. */
   #sealedMarkMs: number;
   /** Whether the last segment has a mark of its last revision. */
-  #isLastMarked = false;
+  #isLastRevisionMarked = false;
 
   constructor(options: RecorderOptions, { revision, marks }: RecorderStart) {
     this.#options = options;
-    this.#open = new OpenSegment(revision, marks);
+    this.#openSegment = new OpenSegment(revision, marks);
     this.#sealedMarkMs = marks.at(-1)?.[0] ?? 0;
-    this.#leases = new LeaseTimes(options.feed);
+    this.#leases = new LeaseTtls(options.feed);
   }
 
   /** Why the cluster cannot be read. A watch that keeps failing counts even while other reads succeed. */
   get problem(): string | undefined {
-    const isOver = this.#failure && (this.latest?.[0] ?? 0) - this.#failure.atMs >= QUIET_MS;
-    return isOver ? undefined : this.#failure?.message;
+    const hasRecovered = this.#failure && (this.latestMark?.[0] ?? 0) - this.#failure.atMs >= FAILURE_CLEAR_MS;
+    return hasRecovered ? undefined : this.#failure?.message;
   }
 
   /** Ends the open segment at the next mark, whatever the period. */
   storeNextMark(): void {
-    this.#isMarkWanted = true;
+    this.#shouldSealAtNextMark = true;
   }
 
   /** Runs until the signal, and then hands over what is left. */
@@ -70,8 +70,8 @@ export class Recorder {
     const { periodMs } = this.#options;
     await Promise.all([
       this.#repeat(signal, RETRY_MS, () => this.#watch(signal)),
-      this.#repeat(signal, MARK_EVERY_MS, () => this.#mark()),
-      this.#repeat(signal, AUTH_EVERY_MS, () => this.#readAuth()),
+      this.#repeat(signal, MARK_INTERVAL_MS, () => this.#mark()),
+      this.#repeat(signal, AUTH_POLL_INTERVAL_MS, () => this.#readAuth()),
       this.#repeat(signal, periodMs, () => this.#sealIfDue()),
     ]);
     this.#seal();
@@ -95,41 +95,42 @@ export class Recorder {
     const { feed, uploader } = this.#options;
     if (uploader.isFull) return;
     try {
-      for await (const item of feed.watch(this.#open.last + 1, signal)) {
-        if (item.kind === "Compacted" || !this.#open.add(item.changes, item.isWhole)) return await this.#skipGap();
-        for (const { lease } of item.changes) if (lease !== 0n) this.#leases.ask(lease);
-        if (this.#open.bytes >= SEGMENT_BYTES) this.#seal();
-        if (item.isWhole && uploader.isFull) return;
+      for await (const item of feed.watch(this.#openSegment.last + 1, signal)) {
+        if (item.kind === "Compacted" || !this.#openSegment.add(item.changes, item.isComplete))
+          return await this.#skipGap();
+        for (const { lease } of item.changes) if (lease !== 0n) this.#leases.request(lease);
+        if (this.#openSegment.bytes >= SEGMENT_BYTES) this.#seal();
+        if (item.isComplete && uploader.isFull) return;
       }
     } finally {
-      this.#open.dropPartial();
+      this.#openSegment.dropPartial();
       // The members may have stopped for good, so their last writes do not wait for the period.
-      if (this.#open.hasRows) this.#seal();
+      if (this.#openSegment.hasRows) this.#seal();
     }
   }
 
   async #skipGap(): Promise<void> {
     const revision = await this.#options.feed.revision();
-    this.#open.dropPartial();
-    if (this.#open.hasRows) this.#seal();
-    const gap = `revisions ${String(this.#open.last + 1)} to ${String(revision)}`;
+    this.#openSegment.dropPartial();
+    if (this.#openSegment.hasRows) this.#seal();
+    const gap = `revisions ${String(this.#openSegment.last + 1)} to ${String(revision)}`;
     this.#options.log(`a compaction overtook the archiver, so the archive lacks ${gap}`);
-    this.#open.skipTo(revision);
-    this.#open.mark([Date.now(), revision]);
+    this.#openSegment.skipTo(revision);
+    this.#openSegment.mark([Date.now(), revision]);
     this.#seal();
   }
 
   /** The time is taken after the response, so a mark includes no write that was made after its time. */
   async #mark(): Promise<void> {
     const { feed, uploader } = this.#options;
-    const askedMs = performance.now();
+    const requestedMs = performance.now();
     const revision = await feed.revision();
     // A late response may lack the writes of the whole wait.
-    if (performance.now() - askedMs > MARK_DISTANCE_MAX_MS) return;
-    this.latest = [Date.now(), revision];
-    const untimed = this.#open.mark(this.latest);
+    if (performance.now() - requestedMs > MAX_MARK_DISTANCE_MS) return;
+    this.latestMark = [Date.now(), revision];
+    const untimed = this.#openSegment.mark(this.latestMark);
     if (untimed) uploader.addUntimed(untimed);
-    if (this.#isMarkWanted) this.#sealIfDue();
+    if (this.#shouldSealAtNextMark) this.#sealIfDue();
   }
 
   async #readAuth(): Promise<void> {
@@ -138,27 +139,26 @@ export class Recorder {
 
   /** A last segment after the writes have ended has the mark that gives them a time. */
   #sealIfDue(): void {
-    const isIdleDue = this.#isMarkWanted || !this.#isLastMarked || performance.now() - this.#sealedMs >= IDLE_PERIOD_MS;
-    if (this.#open.hasRows || (isIdleDue && this.#options.uploader.isEmpty)) this.#seal();
+    const isIdleDue =
+      this.#shouldSealAtNextMark || !this.#isLastRevisionMarked || performance.now() - this.#sealedMs >= IDLE_PERIOD_MS;
+    if (this.#openSegment.hasRows || (isIdleDue && this.#options.uploader.isEmpty)) this.#seal();
   }
 
   #seal(): void {
-    const hasNewMark = (this.#open.markedMs ?? 0) > this.#sealedMarkMs;
-    if (this.#open.isIncomplete || !(this.#open.hasRows || hasNewMark)) return;
+    const hasNewMark = (this.#openSegment.markedMs ?? 0) > this.#sealedMarkMs;
+    if (this.#openSegment.isIncomplete || !(this.#openSegment.hasRows || hasNewMark)) return;
     const { feed, uploader, clusterId: clusterID } = this.#options;
-    const { first, last, rows, marks } = this.#open.seal();
+    const { first, last, rows, marks } = this.#openSegment.seal();
     const [leases, authRevision = 0] = [this.#leases.finish(), this.authRevision];
-    this.#leases = new LeaseTimes(feed);
+    this.#leases = new LeaseTtls(feed);
     this.#sealedMs = performance.now();
     this.#sealedMarkMs = marks.at(-1)?.[0] ?? 0;
-    this.#isMarkWanted &&= !hasNewMark;
-    this.#isLastMarked = marks.at(-1)?.[1] === last;
+    this.#shouldSealAtNextMark &&= !hasNewMark;
+    this.#isLastRevisionMarked = marks.at(-1)?.[1] === last;
     uploader.add({
       span: { first, last, timeMs: this.#sealedMarkMs },
       rawBytes: rows.reduce((sum, { length }) => sum + length, 0),
-      bytes: leases.then((times) =>
-        encodeSegment({ clusterID, first, last, marks, leases: times, authRevision }, rows),
-      ),
+      bytes: leases.then((ttls) => encodeSegment({ clusterID, first, last, marks, leases: ttls, authRevision }, rows)),
     });
   }
 }

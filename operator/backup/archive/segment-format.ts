@@ -8,20 +8,20 @@ import { JobError } from "../job-error.ts";
 export const SEGMENT_FORMAT = 1;
 
 const MAGIC = Buffer.from("KVORUMSG");
-const DIGEST_AT = MAGIC.length + 1;
-const BODY_AT = DIGEST_AT + 32;
-const ROW_HEAD_BYTES = 5;
+const DIGEST_OFFSET = MAGIC.length + 1;
+const BODY_OFFSET = DIGEST_OFFSET + 32;
+const ROW_HEADER_BYTES = 5;
 const [IS_TOMBSTONE, STARTS_REVISION] = [1, 2];
 
 /** At this time, the cluster had at least this revision, and had it at most an instant before. */
 export type Mark = readonly [timeMs: number, revision: number];
 
 /** Marks come every second. If two are further apart than this, it is unknown when the writes between them were made. */
-export const MARK_DISTANCE_MAX_MS = 3000;
+export const MAX_MARK_DISTANCE_MS = 3000;
 
 /** Whether two neighboring marks leave it unknown which revision the cluster had between them. */
 export function isUntimed(before: Mark, after: Mark): boolean {
-  return before[1] !== after[1] && after[0] - before[0] > MARK_DISTANCE_MAX_MS;
+  return before[1] !== after[1] && after[0] - before[0] > MAX_MARK_DISTANCE_MS;
 }
 
 /** What a segment says besides its rows. */
@@ -48,13 +48,13 @@ export interface Segment {
 
 /** Encodes rows in the order of their revisions, which have no holes. */
 export function encodeRows(rows: readonly SegmentRow[]): Buffer {
-  const bytes = Buffer.allocUnsafe(rows.reduce((sum, { record }) => sum + ROW_HEAD_BYTES + record.length, 0));
-  let at = 0;
+  const bytes = Buffer.allocUnsafe(rows.reduce((sum, { record }) => sum + ROW_HEADER_BYTES + record.length, 0));
+  let offset = 0;
   for (const { sub, isTombstone, record } of rows) {
-    bytes[at] = (isTombstone ? IS_TOMBSTONE : 0) | (sub === 0 ? STARTS_REVISION : 0);
-    bytes.writeUInt32BE(record.length, at + 1);
-    bytes.set(record, at + ROW_HEAD_BYTES);
-    at += ROW_HEAD_BYTES + record.length;
+    bytes[offset] = (isTombstone ? IS_TOMBSTONE : 0) | (sub === 0 ? STARTS_REVISION : 0);
+    bytes.writeUInt32BE(record.length, offset + 1);
+    bytes.set(record, offset + ROW_HEADER_BYTES);
+    offset += ROW_HEADER_BYTES + record.length;
   }
   return bytes;
 }
@@ -68,26 +68,31 @@ export async function encodeSegment(header: SegmentHeader, rows: readonly Uint8A
 /** Checks and decodes a segment. Throws a JobError that says what is wrong with it. */
 export async function decodeSegment(stored: Uint8Array): Promise<Segment> {
   const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
-  if (bytes.length < BODY_AT || !MAGIC.equals(bytes.subarray(0, MAGIC.length)))
+  if (bytes.length < BODY_OFFSET || !MAGIC.equals(bytes.subarray(0, MAGIC.length)))
     throw new JobError("Damaged", "it does not begin as a segment does");
   const format = bytes.readUInt8(MAGIC.length);
   if (format !== SEGMENT_FORMAT)
     throw new JobError("Damaged", `it has format ${String(format)}, which only a newer release can have written`);
-  if (!hash("sha256", bytes.subarray(BODY_AT), "buffer").equals(bytes.subarray(DIGEST_AT, BODY_AT)))
+  if (!hash("sha256", bytes.subarray(BODY_OFFSET), "buffer").equals(bytes.subarray(DIGEST_OFFSET, BODY_OFFSET)))
     throw new JobError("Damaged", "its checksum does not match");
-  const body = await promisify(zstdDecompress)(bytes.subarray(BODY_AT));
+  const body = await promisify(zstdDecompress)(bytes.subarray(BODY_OFFSET));
   const end = body.indexOf("\n");
   const header = JSON.parse(body.toString("utf8", 0, end)) as SegmentHeader;
-  return { header, rows: () => rowsOf(body.subarray(end + 1), header.first) };
+  return { header, rows: () => decodeRows(body.subarray(end + 1), header.first) };
 }
 
-function* rowsOf(bytes: Buffer, first: number): Generator<SegmentRow> {
+function* decodeRows(bytes: Buffer, first: number): Generator<SegmentRow> {
   let [main, sub] = [first - 1, 0];
-  for (let at = 0; at < bytes.length;) {
-    const flags = bytes.readUInt8(at);
-    const end = at + ROW_HEAD_BYTES + bytes.readUInt32BE(at + 1);
+  for (let offset = 0; offset < bytes.length;) {
+    const flags = bytes.readUInt8(offset);
+    const end = offset + ROW_HEADER_BYTES + bytes.readUInt32BE(offset + 1);
     [main, sub] = flags & STARTS_REVISION ? [main + 1, 0] : [main, sub + 1];
-    yield { main, sub, isTombstone: (flags & IS_TOMBSTONE) !== 0, record: bytes.subarray(at + ROW_HEAD_BYTES, end) };
-    at = end;
+    yield {
+      main,
+      sub,
+      isTombstone: (flags & IS_TOMBSTONE) !== 0,
+      record: bytes.subarray(offset + ROW_HEADER_BYTES, end),
+    };
+    offset = end;
   }
 }

@@ -1,7 +1,7 @@
 /** No namespace has this name, so the archive never mixes with backups. */
 const ROOT = "_archive";
-const DIGITS = 16;
-const FILE = /^(\d{16})-(\d{16})-(\d{13})-[0-9a-f]{8}\.seg$/;
+const REVISION_DIGITS = 16;
+const SEGMENT_FILE = /^(\d{16})-(\d{16})-(\d{13})-[0-9a-f]{8}\.seg$/;
 const UNTIMED_FILE = /^(\d{13})-(\d{13})-[0-9a-f]{8}\.untimed$/;
 
 /** One unbroken history of revisions. An in-place restore and a recovery each start another, with a new cluster ID. */
@@ -51,19 +51,19 @@ export interface ArchivedCluster {
 
 /** The key of a segment. `writer` keeps two archivers from choosing the same one. */
 export function segmentKey(timeline: Timeline, { first, last, timeMs }: SegmentSpan, writer: string): string {
-  const numbers = [first, last].map((revision) => String(revision).padStart(DIGITS, "0"));
-  return keyIn(timeline, `${[...numbers, timeText(timeMs), writer].join("-")}.seg`);
+  const numbers = [first, last].map((revision) => String(revision).padStart(REVISION_DIGITS, "0"));
+  return timelineKey(timeline, `${[...numbers, padTime(timeMs), writer].join("-")}.seg`);
 }
 
 /** The inverse of `segmentKey`. Undefined for any other key. */
 export function parseSegmentKey(key: string): { readonly timeline: Timeline; readonly span: SegmentSpan } | undefined {
-  const { timeline, numbers: [first = 0, last = 0, timeMs = 0] = [] } = parseKey(key, FILE) ?? {};
+  const { timeline, numbers: [first = 0, last = 0, timeMs = 0] = [] } = parseKey(key, SEGMENT_FILE) ?? {};
   return timeline && { timeline, span: { first, last, timeMs } };
 }
 
 /** The key of the file that shows an untimed span in a listing. */
 export function untimedKey(timeline: Timeline, { fromMs, toMs }: TimeSpan, writer: string): string {
-  return keyIn(timeline, `${timeText(fromMs)}-${timeText(toMs)}-${writer}.untimed`);
+  return timelineKey(timeline, `${padTime(fromMs)}-${padTime(toMs)}-${writer}.untimed`);
 }
 
 /** The inverse of `untimedKey`. Undefined for any other key. */
@@ -72,11 +72,11 @@ export function parseUntimedKey(key: string): { readonly timeline: Timeline; rea
   return timeline && { timeline, span: { fromMs, toMs } };
 }
 
-function timeText(timeMs: number): string {
+function padTime(timeMs: number): string {
   return String(timeMs).padStart(13, "0");
 }
 
-function keyIn(timeline: Timeline, file: string): string {
+function timelineKey(timeline: Timeline, file: string): string {
   return `${archivePrefix(timeline)}${timeline.clusterId}/${file}`;
 }
 
@@ -84,8 +84,9 @@ function parseKey(
   key: string,
   pattern: RegExp,
 ): { readonly timeline: Timeline; readonly numbers: readonly number[] } | undefined {
-  const [root, namespace = "", cluster = "", clusterUid = "", clusterId = "", file = "", ...more] = key.split("/");
-  const match = root === ROOT && more.length === 0 ? pattern.exec(file) : undefined;
+  const [root, namespace = "", cluster = "", clusterUid = "", clusterId = "", file = "", ...extraParts] =
+    key.split("/");
+  const match = root === ROOT && extraParts.length === 0 ? pattern.exec(file) : undefined;
   return match
     ? { timeline: { namespace, cluster, clusterUid, clusterId }, numbers: match.slice(1).map(Number) }
     : undefined;

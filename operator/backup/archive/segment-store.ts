@@ -2,55 +2,55 @@ import { decrypterFor, encrypterFor, isWrongKey } from "../age-cipher.ts";
 import { encryptionKeys } from "../encryption-keys.ts";
 import { hasAgeHeader } from "../encryption-of.ts";
 import { JobError } from "../job-error.ts";
-import type { JobWorld } from "../job-world.ts";
-import { sourceOf, type ObjectStore } from "../object-store.ts";
+import type { JobDependencies } from "../job-world.ts";
+import { bytesSource, type ObjectStore } from "../object-store.ts";
 import { decodeSegment, type Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
-import { readingFile } from "./unreadable-files.ts";
+import { withUnreadableFileErrors } from "./unreadable-files.ts";
 
 /** Where segments are kept, and the file with the keys that encrypt them. */
 export interface SegmentStore {
   readonly store: ObjectStore;
   readonly keyFile: string | undefined;
-  readonly world: JobWorld;
+  readonly dependencies: JobDependencies;
 }
 
 /** Stores an encoded segment, and returns its stored size. It reads the keys each time, because they may be rotated. */
 export async function putSegment(
-  { store, keyFile, world }: SegmentStore,
+  { store, keyFile, dependencies }: SegmentStore,
   key: string,
   bytes: Uint8Array,
 ): Promise<number> {
   let stored = bytes;
   if (keyFile !== undefined) {
-    const encrypter = encrypterFor((await encryptionKeys(world, keyFile)).recipient);
+    const encrypter = encrypterFor((await encryptionKeys(dependencies, keyFile)).recipient);
     stored = await encrypter.encrypt(bytes);
   }
-  await store.put(key, sourceOf(stored));
+  await store.put(key, bytesSource(stored));
   return stored.length;
 }
 
 /** Fetches a segment and checks it against its name. Throws an UnreadableFilesError if the fault is the segment's. */
-export function readSegment(from: SegmentStore, segment: StoredSegment): Promise<Segment> {
-  return readingFile(segment.key, () => fetchSegment(from, segment));
+export function readSegment(segmentStore: SegmentStore, segment: StoredSegment): Promise<Segment> {
+  return withUnreadableFileErrors(segment.key, () => fetchSegment(segmentStore, segment));
 }
 
-async function fetchSegment(from: SegmentStore, { key, size, first, last }: StoredSegment): Promise<Segment> {
-  const stored = size === 0 ? new Uint8Array() : await from.store.read(key, 0, size);
+async function fetchSegment(segmentStore: SegmentStore, { key, size, first, last }: StoredSegment): Promise<Segment> {
+  const stored = size === 0 ? new Uint8Array() : await segmentStore.store.read(key, 0, size);
   const isEncrypted = hasAgeHeader(stored);
-  const segment = await decodeSegment(isEncrypted ? await decrypt(from, stored) : stored);
+  const segment = await decodeSegment(isEncrypted ? await decrypt(segmentStore, stored) : stored);
   const { header } = segment;
   if (header.first === first && header.last === last && key.includes(`/${header.clusterID}/`)) return segment;
   throw new JobError("Damaged", "its content does not match its name");
 }
 
-async function decrypt({ keyFile, world }: SegmentStore, stored: Uint8Array): Promise<Uint8Array> {
+async function decrypt({ keyFile, dependencies }: SegmentStore, stored: Uint8Array): Promise<Uint8Array> {
   const advice = "add its key to key.txt in the Secret that the store's spec.encryption.keySecretRef names";
-  const missing = new JobError("KeyNotFound", `none of the store's keys can decrypt it: ${advice}`);
-  if (keyFile === undefined) throw missing;
-  const decrypter = decrypterFor((await encryptionKeys(world, keyFile)).identities);
+  const keyNotFoundError = new JobError("KeyNotFound", `none of the store's keys can decrypt it: ${advice}`);
+  if (keyFile === undefined) throw keyNotFoundError;
+  const decrypter = decrypterFor((await encryptionKeys(dependencies, keyFile)).identities);
   return decrypter.decrypt(stored).catch((error: unknown) => {
-    if (isWrongKey(error)) throw missing;
+    if (isWrongKey(error)) throw keyNotFoundError;
     const { message } = error as Error;
     throw new JobError("Damaged", `it cannot be decrypted (${message})`, { cause: error });
   });

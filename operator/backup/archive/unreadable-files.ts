@@ -1,8 +1,8 @@
-import { isAboutObject, JobError, jobErrorOf } from "../job-error.ts";
+import { isObjectError, JobError, toJobError } from "../job-error.ts";
 import { IN_ARCHIVE_TIER, type Catalog } from "./catalog.ts";
 
 /** Each attempt leaves out at least one more file. */
-const FAILURES_MAX = 16;
+const MAX_FAILURES = 16;
 
 /** Segments or base backups that are damaged, gone, in an archive tier or encrypted with a lost key. */
 export class UnreadableFilesError extends JobError {
@@ -16,12 +16,12 @@ export class UnreadableFilesError extends JobError {
 }
 
 /** Runs the read of one file, and throws an UnreadableFilesError if the fault is that file's. */
-export async function readingFile<T>(key: string, read: () => Promise<T>): Promise<T> {
+export async function withUnreadableFileErrors<T>(key: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {
-    const failure = jobErrorOf(error);
-    throw isAboutObject(failure) ? new UnreadableFilesError(failure.code, new Map([[key, failure.message]])) : error;
+    const failure = toJobError(error);
+    throw isObjectError(failure) ? new UnreadableFilesError(failure.code, new Map([[key, failure.message]])) : error;
   }
 }
 
@@ -29,36 +29,36 @@ export async function readingFile<T>(key: string, read: () => Promise<T>): Promi
  * Runs `work`, and repeats it without the files that it cannot read. An earlier backup or another archiver's segment may
  * then lead to the same target. If none does, the error has the code of the first failure.
  */
-export async function avoidingUnreadable<T>(
+export async function retryWithoutUnreadable<T>(
   catalogs: readonly Catalog[],
   work: (catalogs: readonly Catalog[]) => Promise<T>,
 ): Promise<T> {
   const failures: UnreadableFilesError[] = [];
   // A listing does not show whether an object was restored from Glacier, so archived files are tried until one fails.
-  let triesArchived = catalogs.some(({ unreadable }) =>
+  let includeArchived = catalogs.some(({ unreadable }) =>
     [...unreadable.values()].some((cause) => cause === IN_ARCHIVE_TIER),
   );
   for (;;) {
     try {
-      return await work(catalogs.map((catalog) => withFailures(catalog, failures, triesArchived)));
+      return await work(catalogs.map((catalog) => withFailures(catalog, failures, includeArchived)));
     } catch (error) {
-      if (error instanceof UnreadableFilesError && failures.length < FAILURES_MAX) {
+      if (error instanceof UnreadableFilesError && failures.length < MAX_FAILURES) {
         failures.push(error);
-        triesArchived &&= error.code !== "ObjectArchived";
+        includeArchived &&= error.code !== "ObjectArchived";
         continue;
       }
       if (!(error instanceof JobError) || error.code !== "TargetNotCovered") throw error;
-      if (!triesArchived) throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
+      if (!includeArchived) throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
       // The refusal must not name a point that depends on an archived file.
-      triesArchived = false;
+      includeArchived = false;
     }
   }
 }
 
-function withFailures(catalog: Catalog, failures: readonly UnreadableFilesError[], triesArchived: boolean): Catalog {
+function withFailures(catalog: Catalog, failures: readonly UnreadableFilesError[], includeArchived: boolean): Catalog {
   const causes = new Map(failures.flatMap((failure) => [...failure.causes]));
   const unreadable = new Map(
-    [...catalog.unreadable].filter(([, cause]) => !triesArchived || cause !== IN_ARCHIVE_TIER),
+    [...catalog.unreadable].filter(([, cause]) => !includeArchived || cause !== IN_ARCHIVE_TIER),
   );
   for (const { key } of [...catalog.segments, ...catalog.bases]) {
     const cause = causes.get(key);

@@ -14,7 +14,7 @@ import {
 import { putSegment } from "./segment-store.ts";
 
 /** How much may wait for the store, before compression. */
-const QUEUE_BYTES_MAX = 64 * 2 ** 20;
+const MAX_QUEUE_BYTES = 64 * 2 ** 20;
 const RETRY_MS = 2000;
 /** The name of an untimed span says everything. The content only states the format. */
 const UNTIMED_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
@@ -32,8 +32,8 @@ export class Uploader {
   readonly #timeline: Timeline;
   readonly #onStored: (file: StoredSegment | StoredUntimedSpan) => void;
   #queue: Promise<void> = Promise.resolve();
-  #segments = 0;
-  #bytes = 0;
+  #queuedSegments = 0;
+  #queuedBytes = 0;
 
   constructor(store: ArchiveStore, timeline: Timeline, onStored: (file: StoredSegment | StoredUntimedSpan) => void) {
     this.#store = store;
@@ -42,21 +42,21 @@ export class Uploader {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= QUEUE_BYTES_MAX;
+    return this.#queuedBytes >= MAX_QUEUE_BYTES;
   }
 
   get isEmpty(): boolean {
-    return this.#segments === 0;
+    return this.#queuedSegments === 0;
   }
 
   add({ span, rawBytes, bytes }: PendingSegment): void {
-    this.#segments++;
-    this.#bytes += rawBytes;
+    this.#queuedSegments++;
+    this.#queuedBytes += rawBytes;
     this.#queue = this.#queue.then(async () => {
       const stored = await this.#upload((writer) => segmentKey(this.#timeline, span, writer), await bytes);
       this.#onStored({ ...span, ...stored });
-      this.#segments--;
-      this.#bytes -= rawBytes;
+      this.#queuedSegments--;
+      this.#queuedBytes -= rawBytes;
     });
   }
 
@@ -74,9 +74,9 @@ export class Uploader {
   }
 
   /** Each attempt has its own name, because an attempt that seemed to fail may have stored its object. */
-  async #upload(keyOf: (writer: string) => string, bytes: Uint8Array): Promise<StoredObject> {
+  async #upload(makeKey: (writer: string) => string, bytes: Uint8Array): Promise<StoredObject> {
     for (;;) {
-      const key = keyOf(randomBytes(4).toString("hex"));
+      const key = makeKey(randomBytes(4).toString("hex"));
       const size = await this.#store.attempt("upload", (store) => putSegment(store, key, bytes));
       if (size !== undefined) return { key, size };
       await sleep(RETRY_MS);

@@ -2,13 +2,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseJobResult, type RehearsalPassed } from "../../types/job-result.ts";
 import { seriesValue } from "../../types/metrics-text.ts";
 import { JobError } from "../job-error.ts";
-import { failureOf, lastLine, MORE_MEMORY, startChild, type Child } from "./child.ts";
+import { stepFailure, lastLine, MEMORY_ADVICE, startRehearsalProcess, type RehearsalProcess } from "./child.ts";
 
 const MEMBER = "rehearsal";
 const POLL_MS = 200;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Six times what the largest store in the sizing table needs. */
-const START_LIMIT_MS = 3_600_000;
+const START_TIMEOUT_MS = 3_600_000;
 
 /** What `kvorum-operator rehearse` is told. */
 export interface RehearseOptions {
@@ -24,19 +24,19 @@ export interface RehearseOptions {
   readonly serverFlags: readonly string[];
 }
 
-type Start = (program: string, args: readonly string[]) => Child;
+type StartProgram = (program: string, args: readonly string[]) => RehearsalProcess;
 
 /** Restores a snapshot, compares its hash and starts a member on it. Throws a JobError that names the cause of a failure. */
 export async function rehearse(options: RehearseOptions, log: (line: string) => void): Promise<RehearsalPassed> {
-  const start: Start = (program, args) => startChild(options.programs, program, args, log);
+  const start: StartProgram = (program, args) => startRehearsalProcess(options.programs, program, args, log);
   await restore(start, options);
   // A running member revokes leases, and may require a login.
   await compareHash(start, options);
-  const warning = await tryMember(start, options);
+  const warning = await checkMemberStarts(start, options);
   return { revision: options.revision, readyAt: new Date().toISOString(), ...(warning !== undefined && { warning }) };
 }
 
-async function restore(start: Start, { store, key, dataDir }: RehearseOptions): Promise<void> {
+async function restore(start: StartProgram, { store, key, dataDir }: RehearseOptions): Promise<void> {
   const member = [`--cluster-uid=${MEMBER}`, `--seed-pod=${MEMBER}`, `--pod=${MEMBER}`, "--peer-host-suffix=invalid"];
   const args = [
     "restore-fetch",
@@ -46,27 +46,27 @@ async function restore(start: Start, { store, key, dataDir }: RehearseOptions): 
     `--result-file=${dataDir}/none`,
     ...member,
   ];
-  const ending = await start("kvorum-operator", args).ended;
-  const result = parseJobResult(ending.output);
+  const exit = await start("kvorum-operator", args).exited;
+  const result = parseJobResult(exit.output);
   if (result?.ok === false) throw new JobError(result.error.code, result.error.message);
-  if (ending.code !== 0) throw failureOf("the restore", ending);
+  if (exit.code !== 0) throw stepFailure("the restore", exit);
 }
 
-async function compareHash(start: Start, { dataDir, revision, hashKv }: RehearseOptions): Promise<void> {
-  const ending = await start("etcdutl", ["hashkv", dataDir, "--write-out=json"]).ended;
-  if (ending.code !== 0) throw failureOf("hashing the restored data", ending);
-  const { hash, hashRevision } = JSON.parse(lastLine(ending)) as {
+async function compareHash(start: StartProgram, { dataDir, revision, hashKv }: RehearseOptions): Promise<void> {
+  const exit = await start("etcdutl", ["hashkv", dataDir, "--write-out=json"]).exited;
+  if (exit.code !== 0) throw stepFailure("hashing the restored data", exit);
+  const { hash, hashRevision } = JSON.parse(lastLine(exit)) as {
     readonly hash: number;
     readonly hashRevision: number;
   };
   if (hash === hashKv && hashRevision === revision) return;
-  const found = `the restored data have the hash ${String(hash)} at revision ${String(hashRevision)}`;
-  throw new JobError("Damaged", `${found}, but the backup recorded ${String(hashKv)} at revision ${String(revision)}`);
+  const actual = `the restored data have the hash ${String(hash)} at revision ${String(hashRevision)}`;
+  throw new JobError("Damaged", `${actual}, but the backup recorded ${String(hashKv)} at revision ${String(revision)}`);
 }
 
 /** Returns a warning if the member serves but would refuse writes. */
-async function tryMember(
-  start: Start,
+async function checkMemberStarts(
+  start: StartProgram,
   { dataDir, clientPort, peerPort, serverFlags }: RehearseOptions,
 ): Promise<string | undefined> {
   const url = `http://127.0.0.1:${String(clientPort)}`;
@@ -77,9 +77,9 @@ async function tryMember(
   ];
   const member = start("etcd", [`--name=${MEMBER}`, `--data-dir=${dataDir}`, ...urls, ...serverFlags]);
   try {
-    for (const limit = performance.now() + START_LIMIT_MS; ;) {
-      const ending = await Promise.race([member.ended, sleep(POLL_MS)]);
-      if (ending) throw failureOf("the member", ending);
+    for (const deadlineMs = performance.now() + START_TIMEOUT_MS; ;) {
+      const exit = await Promise.race([member.exited, sleep(POLL_MS)]);
+      if (exit) throw stepFailure("the member", exit);
       const [ready, health] = [await get(`${url}/readyz`), await get(`${url}/health`)];
       if (health.text.includes("ALARM CORRUPT"))
         throw new JobError(
@@ -87,13 +87,13 @@ async function tryMember(
           "the snapshot has the alarm CORRUPT, so a restored cluster would refuse all requests",
         );
       const metrics = ready.status === 200 ? await get(`${url}/metrics`) : ready;
-      if (metrics.status === 200) return writeRefusal(metrics.text, health.text);
-      if (performance.now() > limit)
+      if (metrics.status === 200) return checkWritable(metrics.text, health.text);
+      if (performance.now() > deadlineMs)
         throw new JobError("MemberFailed", `the member was not ready after an hour: ${metrics.text}`);
     }
   } finally {
     member.kill();
-    await member.ended;
+    await member.exited;
   }
 }
 
@@ -107,12 +107,12 @@ async function get(url: string): Promise<{ readonly status: number; readonly tex
   }
 }
 
-function writeRefusal(metrics: string, health: string): string | undefined {
-  const value = (name: string): number => seriesValue(metrics, name) ?? Number.NaN;
-  if (value("kvorum_index_memory_bytes") >= value("kvorum_index_memory_limit_bytes"))
+function checkWritable(metrics: string, health: string): string | undefined {
+  const metricValue = (name: string): number => seriesValue(metrics, name) ?? Number.NaN;
+  if (metricValue("kvorum_index_memory_bytes") >= metricValue("kvorum_index_memory_limit_bytes"))
     throw new JobError(
       "OutOfMemory",
-      `the key index exceeds its memory limit, so the member would refuse writes: ${MORE_MEMORY}`,
+      `the key index exceeds its memory limit, so the member would refuse writes: ${MEMORY_ADVICE}`,
     );
   if (!health.includes("ALARM NOSPACE")) return undefined;
   return "The snapshot has the alarm NOSPACE, so a restored cluster refuses writes until the alarm is disarmed";

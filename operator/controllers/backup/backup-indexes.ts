@@ -45,9 +45,9 @@ function byLabel(label: string): IndexFunction<KubeObject> {
   return byName(({ metadata }) => metadata.labels?.[label]);
 }
 
-function byName<T extends KubeObject>(nameOf: (object: T) => string | undefined): IndexFunction<T> {
+function byName<T extends KubeObject>(getName: (object: T) => string | undefined): IndexFunction<T> {
   return (object) => {
-    const name = nameOf(object);
+    const name = getName(object);
     return name === undefined ? [] : [keyText({ namespace: object.metadata.namespace ?? "", name })];
   };
 }

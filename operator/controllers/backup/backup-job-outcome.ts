@@ -1,6 +1,6 @@
 import type { jobKind } from "../../kube/kinds.ts";
-import type { JobOutcome, JobTrouble } from "../../plan/backup/job-outcome.ts";
-import { needsPerson } from "../../types/job-error-code.ts";
+import type { JobOutcome, JobProblem } from "../../plan/backup/job-outcome.ts";
+import { needsManualIntervention } from "../../types/job-error-code.ts";
 import {
   ARCHIVE_CONTAINER,
   FETCH_CONTAINER,
@@ -15,13 +15,13 @@ type ContainerState = NonNullable<NonNullable<StoredPod["status"]>["containerSta
 export type StoredJob = NonNullable<(typeof jobKind)["objects"]>;
 
 /** A Job's end and the last words of its pods come by different watches: so long the words are waited for. */
-const LAST_WORDS_MS = 10_000;
+const TERMINATION_MESSAGE_WAIT_MS = 10_000;
 /** A pod that has not begun after this time (no node, no image, no Secret) is not waited for any longer. */
-const BEGIN_LIMIT_MS = 1_800_000;
+const START_TIMEOUT_MS = 1_800_000;
 /** What a command ends with that does not know its flags; it leaves no result. */
 const EXIT_USAGE = 2;
 /** What pods say while nothing is the matter with them. */
-const BEGINNING: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
+const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
 /** The name of the operator's own container in each kind of Job. A service mesh may inject others, in any position. */
 const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typeof RESTORE_COMPONENT, true>> = {
   upload: true,
@@ -45,23 +45,23 @@ export function jobOutcome(
   pods: readonly StoredPod[],
   nowMs: number,
   refusal?: string,
-  beginLimitMs = BEGIN_LIMIT_MS,
+  startTimeoutMs = START_TIMEOUT_MS,
 ): JobOutcome {
   if (!job) return { kind: "Missing" };
   if (job.metadata.deletionTimestamp !== undefined) return { kind: "Terminating" };
-  const tries = pods
+  const attempts = pods
     .filter(({ metadata }) => metadata.ownerReferences?.some(({ uid }) => uid === job.metadata.uid))
-    .map(tryOf)
+    .map(toAttempt)
     .toSorted((a, b) => a.createdMs - b.createdMs);
-  const complete = conditionOf(job, "Complete");
-  if (complete) return succeeded(tries, complete, nowMs);
-  const besideSidecar = outcomeBesideSidecar(tries, nowMs);
-  if (besideSidecar) return besideSidecar;
-  const failed = conditionOf(job, "Failed");
-  if (failed) return failedOutcome(job, tries, failed, nowMs);
-  const hopeless = tries.find(({ trouble }) => trouble && needsPerson(trouble.reason));
-  if (hopeless?.trouble) return { kind: "Failed", endedMs: nowMs, isOver: false, ...hopeless.trouble };
-  return running(job, tries, nowMs, refusal, beginLimitMs);
+  const complete = findTrueCondition(job, "Complete");
+  if (complete) return succeededOutcome(attempts, complete, nowMs);
+  const sidecarResult = sidecarOutcome(attempts, nowMs);
+  if (sidecarResult) return sidecarResult;
+  const failed = findTrueCondition(job, "Failed");
+  if (failed) return failedOutcome(job, attempts, failed, nowMs);
+  const permanentFailure = attempts.find(({ problem }) => problem && needsManualIntervention(problem.reason));
+  if (permanentFailure?.problem) return { kind: "Failed", endedMs: nowMs, isOver: false, ...permanentFailure.problem };
+  return runningOutcome(job, attempts, nowMs, refusal, startTimeoutMs);
 }
 
 interface JobCondition {
@@ -70,26 +70,26 @@ interface JobCondition {
   readonly sinceMs: number;
 }
 
-function conditionOf({ status }: StoredJob, type: string): JobCondition | undefined {
+function findTrueCondition({ status }: StoredJob, type: string): JobCondition | undefined {
   const found = status?.conditions?.find((condition) => condition.type === type && condition.status === "True");
   if (!found) return undefined;
   const sinceMs = Date.parse(found.lastTransitionTime ?? "");
   return { reason: found.reason ?? type, message: found.message ?? "", sinceMs: Number.isNaN(sinceMs) ? 0 : sinceMs };
 }
 
-function succeeded(tries: readonly Try[], { sinceMs }: JobCondition, nowMs: number): JobOutcome {
-  const result = tries.findLast((each) => each.result?.ok === true)?.result;
-  return result || nowMs - sinceMs >= LAST_WORDS_MS ? { kind: "Succeeded", result } : { kind: "Running" };
+function succeededOutcome(attempts: readonly Attempt[], { sinceMs }: JobCondition, nowMs: number): JobOutcome {
+  const result = attempts.findLast((attempt) => attempt.result?.ok === true)?.result;
+  return result || nowMs - sinceMs >= TERMINATION_MESSAGE_WAIT_MS ? { kind: "Succeeded", result } : { kind: "Running" };
 }
 
 /** Kubernetes neither completes nor retries a Job while a sidecar runs, and it fails a Job whose sidecar fails. */
-function outcomeBesideSidecar(tries: readonly Try[], nowMs: number): JobOutcome | undefined {
-  const done = tries.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
-  const held = tries.find(({ heldBy }) => heldBy !== undefined);
+function sidecarOutcome(attempts: readonly Attempt[], nowMs: number): JobOutcome | undefined {
+  const done = attempts.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
+  const held = attempts.find(({ heldBy }) => heldBy !== undefined);
   if (done) return { kind: "Succeeded", result: done.result, ...(held && { isHeldBySidecar: true }) };
   if (!held) return undefined;
-  if (!held.trouble) return { kind: "Succeeded", result: undefined, isHeldBySidecar: true };
-  const { reason, message } = held.trouble;
+  if (!held.problem) return { kind: "Succeeded", result: undefined, isHeldBySidecar: true };
+  const { reason, message } = held.problem;
   return {
     kind: "Failed",
     endedMs: held.endedMs ?? nowMs,
@@ -102,58 +102,58 @@ function outcomeBesideSidecar(tries: readonly Try[], nowMs: number): JobOutcome 
 
 function failedOutcome(
   { metadata: { name }, spec, status }: StoredJob,
-  tries: readonly Try[],
+  attempts: readonly Attempt[],
   { reason, message, sinceMs }: JobCondition,
   nowMs: number,
 ): JobOutcome {
-  const last = tries.findLast(({ trouble }) => trouble !== undefined)?.trouble;
-  if (!last && nowMs - sinceMs < LAST_WORDS_MS) return { kind: "Running" };
-  const over = { kind: "Failed", endedMs: sinceMs, isOver: true } as const;
+  const last = attempts.findLast(({ problem }) => problem !== undefined)?.problem;
+  if (!last && nowMs - sinceMs < TERMINATION_MESSAGE_WAIT_MS) return { kind: "Running" };
+  const failure = { kind: "Failed", endedMs: sinceMs, isOver: true } as const;
   if (reason === "DeadlineExceeded") {
     const limit = `the Job ${name} did not finish within ${String(spec?.activeDeadlineSeconds ?? 0)} seconds`;
-    return { ...over, reason, message: last ? `${limit}: ${last.message}` : limit };
+    return { ...failure, reason, message: last ? `${limit}: ${last.message}` : limit };
   }
-  if (!last) return { ...over, reason: "JobFailed", message: `the Job ${name} failed: ${message}` };
+  if (!last) return { ...failure, reason: "JobFailed", message: `the Job ${name} failed: ${message}` };
   const count = status?.failed ?? 1;
-  const tried = count > 1 ? ` (tried ${String(count)} times)` : "";
-  return { ...over, reason: last.reason, message: `${last.message}${tried}` };
+  const attemptsNote = count > 1 ? ` (tried ${String(count)} times)` : "";
+  return { ...failure, reason: last.reason, message: `${last.message}${attemptsNote}` };
 }
 
-function running(
+function runningOutcome(
   { metadata }: StoredJob,
-  tries: readonly Try[],
+  attempts: readonly Attempt[],
   nowMs: number,
   refusal: string | undefined,
-  beginLimitMs: number,
+  startTimeoutMs: number,
 ): JobOutcome {
-  const refused = refusal === undefined ? undefined : refusedPod(metadata.name, refusal);
-  const trouble = tries.findLast((each) => each.trouble !== undefined)?.trouble ?? refused;
+  const refused = refusal === undefined ? undefined : podCreationProblem(metadata.name, refusal);
+  const problem = attempts.findLast((attempt) => attempt.problem !== undefined)?.problem ?? refused;
   // An evicted pod leaves no trace, so the age of the Job does not tell how long it has been without one.
-  if (tries.length === 0 && !refused) return { kind: "Running" };
+  if (attempts.length === 0 && !refused) return { kind: "Running" };
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
-  const changedMs = Math.max(createdMs, ...tries.map((each) => each.changedMs));
-  const hasBegun = tries.some((each) => each.hasBegun);
-  if (!hasBegun && nowMs - changedMs >= beginLimitMs) {
-    const waited = `no pod of the Job ${metadata.name} started within ${String(beginLimitMs / 60_000)} minutes`;
-    const message = trouble ? `${waited}: ${trouble.message}` : waited;
-    const reason = trouble?.reason ?? "JobNotStarted";
+  const changedMs = Math.max(createdMs, ...attempts.map((attempt) => attempt.changedMs));
+  const hasStarted = attempts.some((attempt) => attempt.hasStarted);
+  if (!hasStarted && nowMs - changedMs >= startTimeoutMs) {
+    const timeoutMessage = `no pod of the Job ${metadata.name} started within ${String(startTimeoutMs / 60_000)} minutes`;
+    const message = problem ? `${timeoutMessage}: ${problem.message}` : timeoutMessage;
+    const reason = problem?.reason ?? "JobNotStarted";
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
   }
-  const isWorking = tries.some((each) => each.isWorking);
+  const isWorking = attempts.some((attempt) => attempt.isWorking);
   // If every pod has ended, Kubernetes is about to create another, perhaps for an evicted one that is gone.
-  const isWaiting = tries.some((each) => each.isPending);
-  if (hasBegun && !isWorking && (isWaiting || refused) && nowMs - changedMs >= BEGIN_LIMIT_MS) {
-    const waited = `no pod of the Job ${metadata.name} has run for ${String(BEGIN_LIMIT_MS / 60_000)} minutes`;
-    const message = trouble ? `${waited}: ${trouble.message}` : waited;
+  const isWaiting = attempts.some((attempt) => attempt.isPending);
+  if (hasStarted && !isWorking && (isWaiting || refused) && nowMs - changedMs >= START_TIMEOUT_MS) {
+    const timeoutMessage = `no pod of the Job ${metadata.name} has run for ${String(START_TIMEOUT_MS / 60_000)} minutes`;
+    const message = problem ? `${timeoutMessage}: ${problem.message}` : timeoutMessage;
     // Not the reason of a pod that cannot start: that would declare a volume unreachable which an earlier pod reached.
-    const reason = tries.findLast((each) => each.hasBegun)?.trouble?.reason ?? "DeadlineExceeded";
+    const reason = attempts.findLast((attempt) => attempt.hasStarted)?.problem?.reason ?? "DeadlineExceeded";
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
   }
-  const isRetrying = tries.length > 0 && tries.at(-1)?.trouble === undefined;
-  return { kind: "Running", ...(trouble && { trouble, ...(isRetrying && { isRetrying: true }) }) };
+  const isRetrying = attempts.length > 0 && attempts.at(-1)?.problem === undefined;
+  return { kind: "Running", ...(problem && { problem, ...(isRetrying && { isRetrying: true }) }) };
 }
 
-function refusedPod(job: string, refusal: string): JobTrouble {
+function podCreationProblem(job: string, refusal: string): JobProblem {
   const remedy = RESOURCE_REFUSAL.test(refusal)
     ? `. Set spec.jobs.resources in the EtcdBackupStore, then delete the Job ${job} so that the operator creates it again`
     : "";
@@ -161,16 +161,16 @@ function refusedPod(job: string, refusal: string): JobTrouble {
 }
 
 /** One pod of a Job. */
-interface Try {
+interface Attempt {
   readonly createdMs: number;
   /** When the pod was created or deleted, or when one of its containers last finished. */
   readonly changedMs: number;
-  readonly hasBegun: boolean;
+  readonly hasStarted: boolean;
   readonly isWorking: boolean;
   /** Whether the work has yet to end. */
   readonly isPending: boolean;
   readonly result: JobResult | undefined;
-  readonly trouble: JobTrouble | undefined;
+  readonly problem: JobProblem | undefined;
   readonly endedMs: number | undefined;
   /** Names of the injected containers. Kubernetes itself stops native sidecars, which are init containers. */
   readonly sidecars: readonly string[];
@@ -178,23 +178,23 @@ interface Try {
   readonly heldBy: string | undefined;
 }
 
-function tryOf(pod: StoredPod): Try {
-  const state = stateOf(pod);
+function toAttempt(pod: StoredPod): Attempt {
+  const state = workContainerState(pod);
   const result = parseJobResult(state?.terminated?.message);
   const sidecars = pod.status?.containerStatuses?.filter(({ name }) => !Object.hasOwn(WORK_CONTAINERS, name)) ?? [];
   const finishedAt = state?.terminated?.finishedAt;
-  const isOverUndisturbed = state?.terminated !== undefined && !isDisrupted(pod);
+  const hasExitedUndisrupted = state?.terminated !== undefined && !isDisrupted(pod);
   return {
     endedMs: finishedAt ? new Date(finishedAt).getTime() : undefined,
     sidecars: sidecars.map(({ name }) => name),
-    heldBy: isOverUndisturbed ? sidecars.find((each) => each.state?.running !== undefined)?.name : undefined,
+    heldBy: hasExitedUndisrupted ? sidecars.find((sidecar) => sidecar.state?.running !== undefined)?.name : undefined,
     createdMs: Date.parse(pod.metadata.creationTimestamp ?? ""),
     changedMs: lastChangeMs(pod),
     isWorking: pod.metadata.deletionTimestamp === undefined && state?.running !== undefined,
     isPending: state?.terminated === undefined && pod.status?.phase !== "Failed",
-    hasBegun: state?.running !== undefined || state?.terminated !== undefined,
+    hasStarted: state?.running !== undefined || state?.terminated !== undefined,
     result,
-    trouble: result ? (result.ok ? undefined : troubleOf(result.error)) : podTrouble(pod),
+    problem: result ? (result.ok ? undefined : resultProblem(result.error)) : podProblem(pod),
   };
 }
 
@@ -210,40 +210,42 @@ function lastChangeMs({ metadata, status }: StoredPod): number {
 
 /** Kubernetes is stopping the whole pod, and the Job will create another. */
 function isDisrupted({ metadata, status }: StoredPod): boolean {
-  const isTarget = status?.conditions?.some((each) => each.type === "DisruptionTarget" && each.status === "True");
+  const isTarget = status?.conditions?.some(
+    (condition) => condition.type === "DisruptionTarget" && condition.status === "True",
+  );
   return metadata.deletionTimestamp !== undefined || isTarget === true;
 }
 
-function troubleOf({ code, message }: { readonly code: string; readonly message: string }): JobTrouble {
+function resultProblem({ code, message }: { readonly code: string; readonly message: string }): JobProblem {
   return { reason: code, message };
 }
 
 /** Of the container that does the work. The operator's init containers come first, each until it has succeeded. */
-function stateOf({ status }: StoredPod): ContainerState | undefined {
+function workContainerState({ status }: StoredPod): ContainerState | undefined {
   const unfinished = [FETCH_CONTAINER, ARCHIVE_CONTAINER]
-    .map((wanted) => status?.initContainerStatuses?.find(({ name }) => name === wanted)?.state)
+    .map((desired) => status?.initContainerStatuses?.find(({ name }) => name === desired)?.state)
     .find((state) => state && state.terminated?.exitCode !== 0);
   if (unfinished) return unfinished;
   return status?.containerStatuses?.find(({ name }) => Object.hasOwn(WORK_CONTAINERS, name))?.state;
 }
 
 /** What is the matter with a pod that did not say so itself. */
-function podTrouble(pod: StoredPod): JobTrouble | undefined {
+function podProblem(pod: StoredPod): JobProblem | undefined {
   const { metadata, status } = pod;
   const { name } = metadata;
-  const { terminated, waiting } = stateOf(pod) ?? {};
+  const { terminated, waiting } = workContainerState(pod) ?? {};
   if (status?.phase === "Failed" && status.reason !== undefined) {
     return { reason: status.reason, message: `the pod ${name}: ${status.message ?? status.reason}` };
   }
   if (terminated && terminated.exitCode !== 0) {
     const reason = terminated.reason ?? "Error";
     const lines = terminated.message?.trimEnd().split("\n") ?? [];
-    const words = lines.findLast((line) => line.startsWith("Error: ")) ?? lines.at(-1) ?? "";
-    const end = `the pod ${name} terminated with ${reason} (exit code ${String(terminated.exitCode)})`;
-    const message = words === "" ? end : `${end}: ${words}`;
+    const detail = lines.findLast((line) => line.startsWith("Error: ")) ?? lines.at(-1) ?? "";
+    const summary = `the pod ${name} terminated with ${reason} (exit code ${String(terminated.exitCode)})`;
+    const message = detail === "" ? summary : `${summary}: ${detail}`;
     return { reason: terminated.exitCode === EXIT_USAGE ? "InvalidArguments" : reason, message };
   }
-  if (waiting?.reason !== undefined && !BEGINNING.has(waiting.reason)) {
+  if (waiting?.reason !== undefined && !STARTING_REASONS.has(waiting.reason)) {
     return { reason: waiting.reason, message: `the pod ${name} cannot start: ${waiting.message ?? waiting.reason}` };
   }
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");

@@ -13,36 +13,39 @@ import { BY_BACKUP } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { externalSource } from "./external-source.ts";
 import { clusterObjects } from "../cluster/cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { observeJob } from "../observe-job.ts";
 import { isOwnerless } from "../own-object.ts";
 
 /** A cluster is down while its volumes are read. Kubernetes takes six minutes to take a volume from a node that is gone. */
-const VOLUME_BEGIN_LIMIT_MS = 600_000;
+const VOLUME_START_TIMEOUT_MS = 600_000;
 
-type Caches = Pick<ControllerWorld, "informers">;
-type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
+type Caches = Pick<ControllerDependencies, "informers">;
+type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
 
 /** Builds the observation that `backupStep` decides on, from the informer caches. */
-export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
-  const store = storeOf(world, backup);
+export async function observeBackup(
+  dependencies: ObserverDependencies,
+  backup: EtcdBackup,
+): Promise<BackupObservation> {
+  const store = findBackupStore(dependencies, backup);
   return {
-    nowMs: world.clock.unixMs(),
+    nowMs: dependencies.clock.unixMs(),
     backup,
-    source: await sourceOf(world, backup),
+    source: await observeSource(dependencies, backup),
     hasStore: store !== undefined,
     isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
-    upload: await outcomeOf(world, backup, "upload"),
+    upload: await observeBackupJob(dependencies, backup, "upload"),
   };
 }
 
-async function sourceOf(world: Looking, backup: EtcdBackup): Promise<BackupSource> {
+async function observeSource(dependencies: ObserverDependencies, backup: EtcdBackup): Promise<BackupSource> {
   const { clusterRef, member, fromVolume, fromArchive, external } = backup.spec;
-  if (external) return externalSource(world, backup, external);
+  if (external) return externalSource(dependencies, backup, external);
   if (fromArchive) return ARCHIVE_SOURCE;
   const { name } = clusterRef;
-  const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
-  if (fromVolume === true) return volumeSource(cluster, memberVolume(world, cluster, member ?? ""));
+  const cluster = dependencies.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
+  if (fromVolume === true) return volumeSource(cluster, memberVolume(dependencies, cluster, member ?? ""));
   return backupSource(name, cluster, member);
 }
 
@@ -50,22 +53,25 @@ function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, m
   if (!cluster) return { member, claim: undefined, hasPod: false };
   const { pods, claims } = clusterObjects(informers, cluster);
   const ordinal = ordinalOfPod(cluster.metadata.name, member);
-  const { metadata } = claims.find((each) => each.ordinal === ordinal)?.claim ?? {};
-  const isOurs = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
-  const claim = isOurs && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
-  return { member, claim, hasPod: pods.some((each) => each.ordinal === ordinal) };
+  const { metadata } = claims.find((entry) => entry.ordinal === ordinal)?.claim ?? {};
+  const isOwned = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
+  const claim = isOwned && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
+  return { member, claim, hasPod: pods.some((entry) => entry.ordinal === ordinal) };
 }
 
 /** Everything that a decision about the deletion of a backup rests on. */
-export async function observeDeletion(world: Looking, backup: EtcdBackup): Promise<DeletionObservation> {
+export async function observeDeletion(
+  dependencies: ObserverDependencies,
+  backup: EtcdBackup,
+): Promise<DeletionObservation> {
   const upload = backupJobName(backup.metadata.name, "upload");
   return {
-    nowMs: world.clock.unixMs(),
+    nowMs: dependencies.clock.unixMs(),
     backup,
-    hasStore: storeOf(world, backup) !== undefined,
-    isOrphaning: await isOrphaning(world, backup),
-    upload: await outcomeOf(world, backup, "upload"),
-    uploads: world.informers.pods
+    hasStore: findBackupStore(dependencies, backup) !== undefined,
+    isOrphaning: await isOrphaning(dependencies, backup),
+    upload: await observeBackupJob(dependencies, backup, "upload"),
+    isUploading: dependencies.informers.pods
       .byIndex(BY_BACKUP, keyOf(backup))
       .some(
         ({ metadata, status }) =>
@@ -73,26 +79,33 @@ export async function observeDeletion(world: Looking, backup: EtcdBackup): Promi
           status?.phase !== "Succeeded" &&
           status?.phase !== "Failed",
       ),
-    deletion: await outcomeOf(world, backup, "delete"),
+    deletion: await observeBackupJob(dependencies, backup, "delete"),
   };
 }
 
 /** Kubernetes may have removed its finalizer already. Then only an upload Job without an owner shows it. */
-async function isOrphaning({ client, informers }: Looking, { metadata, spec }: EtcdBackup): Promise<boolean> {
+async function isOrphaning(
+  { client, informers }: ObserverDependencies,
+  { metadata, spec }: EtcdBackup,
+): Promise<boolean> {
   if (metadata.finalizers?.includes(FINALIZERS.orphan) === true) return true;
-  const place = { namespace: metadata.namespace, name: backupJobName(metadata.name, "upload") };
+  const key = { namespace: metadata.namespace, name: backupJobName(metadata.name, "upload") };
   // The cache may still show the owner.
-  const job = informers.jobs.get(keyText(place)) && (await client.find(jobKind, place));
+  const job = informers.jobs.get(keyText(key)) && (await client.find(jobKind, key));
   return job !== undefined && isOwnerless(spec.clusterRef.name, job);
 }
 
 /** The store that a backup goes to. */
-export function storeOf({ informers }: Caches, { metadata, spec }: EtcdBackup): EtcdBackupStore | undefined {
+export function findBackupStore({ informers }: Caches, { metadata, spec }: EtcdBackup): EtcdBackupStore | undefined {
   return informers.stores.get(keyText({ namespace: metadata.namespace, name: spec.storeRef.name }));
 }
 
 /** A Job of this very backup; one of an earlier backup of that name is about to be collected, and none of its. */
-export function jobOf({ informers }: Caches, backup: EtcdBackup, purpose: BackupJobPurpose): StoredJob | undefined {
+export function findBackupJob(
+  { informers }: Caches,
+  backup: EtcdBackup,
+  purpose: BackupJobPurpose,
+): StoredJob | undefined {
   const { name, namespace } = backup.metadata;
   const job = informers.jobs.get(keyText({ namespace, name: backupJobName(name, purpose) }));
   return job && isJobOf(job, backup) ? job : undefined;
@@ -103,8 +116,17 @@ export function isJobOf(job: StoredJob, { metadata: { uid } }: EtcdBackup): bool
   return job.metadata.ownerReferences?.some((owner) => owner.uid === uid) ?? false;
 }
 
-function outcomeOf(world: Looking, backup: EtcdBackup, purpose: BackupJobPurpose): Promise<JobOutcome> {
-  const pods = world.informers.pods.byIndex(BY_BACKUP, keyOf(backup));
+function observeBackupJob(
+  dependencies: ObserverDependencies,
+  backup: EtcdBackup,
+  purpose: BackupJobPurpose,
+): Promise<JobOutcome> {
+  const pods = dependencies.informers.pods.byIndex(BY_BACKUP, keyOf(backup));
   const isOnVolume = purpose === "upload" && backup.spec.fromVolume === true;
-  return observeJob(world, jobOf(world, backup, purpose), pods, isOnVolume ? VOLUME_BEGIN_LIMIT_MS : undefined);
+  return observeJob(
+    dependencies,
+    findBackupJob(dependencies, backup, purpose),
+    pods,
+    isOnVolume ? VOLUME_START_TIMEOUT_MS : undefined,
+  );
 }

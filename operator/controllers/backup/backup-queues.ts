@@ -1,6 +1,6 @@
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { WorkQueue } from "../../kube/work-queue.ts";
-import { outcomeOf } from "../../plan/backup/ended-backup.ts";
+import { backupOutcome } from "../../plan/backup/ended-backup.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 
@@ -14,45 +14,45 @@ export interface BackupQueues {
 
 /** Connects the informers to the backup-related work queues, so that a change queues every resource that it affects. */
 export function feedBackupQueues(informers: Informers, { clusters, backups, schedules, restores }: BackupQueues): void {
-  const restoresOf = (index: string, key: string): void => {
+  const enqueueRestores = (index: string, key: string): void => {
     for (const restore of informers.restores.byIndex(index, key)) restores.add(keyOf(restore));
   };
-  const dependentsOf = (index: string, key: string): void => {
+  const enqueueDependents = (index: string, key: string): void => {
     for (const backup of informers.backups.byIndex(index, key))
       // One that has ended depends on nothing any more, but for its deletion.
-      if (outcomeOf(backup) === undefined || backup.metadata.deletionTimestamp !== undefined)
+      if (backupOutcome(backup) === undefined || backup.metadata.deletionTimestamp !== undefined)
         backups.add(keyOf(backup));
     for (const schedule of informers.schedules.byIndex(index, key)) schedules.add(keyOf(schedule));
-    restoresOf(index, key);
+    enqueueRestores(index, key);
   };
   informers.backups.onChange((key) => {
     backups.add(key);
-    restoresOf(BY_BACKUP, key);
+    enqueueRestores(BY_BACKUP, key);
   });
   informers.backups.onIndexChange(BY_SCHEDULE, (key) => schedules.add(key));
   informers.backups.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.jobs.onIndexChange(BY_BACKUP, (key) => backups.add(key));
   informers.jobs.onIndexChange(BY_CLUSTER, (key) => {
     clusters.add(key);
-    restoresOf(BY_CLUSTER_REF, key);
+    enqueueRestores(BY_CLUSTER_REF, key);
   });
   informers.pods.onIndexChange(BY_BACKUP, (key) => backups.add(key));
-  informers.pods.onIndexChange(BY_CLUSTER, (key) => restoresOf(BY_CLUSTER_REF, key));
-  informers.claims.onIndexChange(BY_CLUSTER, (key) => restoresOf(BY_CLUSTER_REF, key));
+  informers.pods.onIndexChange(BY_CLUSTER, (key) => enqueueRestores(BY_CLUSTER_REF, key));
+  informers.claims.onIndexChange(BY_CLUSTER, (key) => enqueueRestores(BY_CLUSTER_REF, key));
   informers.schedules.onChange((key) => schedules.add(key));
   informers.schedules.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.restores.onChange((key) => restores.add(key));
   // A backup that a restore no longer reads may be beyond its schedule's retention.
-  const schedulesOf = (store: string): void => {
+  const enqueueSchedules = (store: string): void => {
     for (const schedule of informers.schedules.byIndex(BY_STORE, store)) schedules.add(keyOf(schedule));
   };
-  informers.restores.onIndexChange(BY_STORE, schedulesOf);
+  informers.restores.onIndexChange(BY_STORE, enqueueSchedules);
   informers.restores.onIndexChange(BY_BACKUP, (key) => {
     const backup = informers.backups.get(key);
-    if (backup) schedulesOf(keyText({ namespace: backup.metadata.namespace, name: backup.spec.storeRef.name }));
+    if (backup) enqueueSchedules(keyText({ namespace: backup.metadata.namespace, name: backup.spec.storeRef.name }));
   });
   // One in place is the cluster's to do.
   informers.restores.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
-  informers.clusters.onChange((key) => dependentsOf(BY_CLUSTER_REF, key));
-  informers.stores.onChange((key) => dependentsOf(BY_STORE, key));
+  informers.clusters.onChange((key) => enqueueDependents(BY_CLUSTER_REF, key));
+  informers.stores.onChange((key) => enqueueDependents(BY_STORE, key));
 }

@@ -10,16 +10,19 @@ import { EVENT_REASONS } from "../../types/event-reason.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeDeletion } from "./backup-observation.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 
 /** Reconciles an EtcdBackup that is being deleted: observes it, and executes the step that `deletionStep` chooses. */
-export async function removeBackup(world: ControllerWorld, backup: EtcdBackup): Promise<WorkResult | undefined> {
-  const step = deletionStep(await observeDeletion(world, backup));
-  return execute(world, backup, step);
+export async function removeBackup(
+  dependencies: ControllerDependencies,
+  backup: EtcdBackup,
+): Promise<WorkResult | undefined> {
+  const step = deletionStep(await observeDeletion(dependencies, backup));
+  return execute(dependencies, backup, step);
 }
 
 async function execute(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   backup: EtcdBackup,
   step: DeletionStep,
 ): Promise<WorkResult | undefined> {
@@ -27,35 +30,39 @@ async function execute(
     case "None":
       return undefined;
     case "Wait":
-      await say(world, backup, step.message);
+      await writeWaitMessage(dependencies, backup, step.message);
       return { requeueAfterMs: step.retryMs };
     case "DeleteJob":
-      await deleteBackupJob(world, backup, step.purpose);
+      await deleteBackupJob(dependencies, backup, step.purpose);
       return undefined;
     case "CreateJob":
       try {
         // One that stored nothing may have the key of an earlier backup of its name, whose snapshot has to stay.
-        const onlyOwn = backup.status?.sha256 === undefined && { backupUid: backup.metadata.uid };
-        await createBackupJob(world, backup, { purpose: "delete", key: step.key, ...onlyOwn });
+        const ownerCheck = backup.status?.sha256 === undefined && { backupUid: backup.metadata.uid };
+        await createBackupJob(dependencies, backup, { purpose: "delete", key: step.key, ...ownerCheck });
       } catch (error) {
         // A namespace that goes takes nothing new, and it does not go before the backup does.
         if (!isFault(error, "Forbidden") || !error.message.includes("being terminated")) throw error;
-        await release(world, backup, "the namespace is being deleted, so no Job can be created");
+        await removeFinalizer(dependencies, backup, "the namespace is being deleted, so no Job can be created");
       }
       return undefined;
     case "Release":
-      await release(world, backup, step.leftBehind);
+      await removeFinalizer(dependencies, backup, step.leftBehind);
       return undefined;
   }
 }
 
-async function say({ client, informers, clock }: ControllerWorld, backup: EtcdBackup, message: string): Promise<void> {
+async function writeWaitMessage(
+  { client, informers, clock }: ControllerDependencies,
+  backup: EtcdBackup,
+  message: string,
+): Promise<void> {
   const deleting = waitingSince(backup.status?.message, `being deleted: ${message}`, clock.unixMs());
   await patchStatus(client, backupKind, backup, { ...backup.status, message: deleting }, informers.backups);
 }
 
-async function release(
-  { client, informers, events, logger }: ControllerWorld,
+async function removeFinalizer(
+  { client, informers, events, logger }: ControllerDependencies,
   backup: EtcdBackup,
   leftBehind: string | undefined,
 ): Promise<void> {
@@ -66,6 +73,6 @@ async function release(
     events.emit({ regarding: backup, type, reason: "DeletionBlocked", action: "DeleteBackup", note });
     logger.warn(note, { backup: `${backup.metadata.namespace}/${backup.metadata.name}` });
   }
-  const finalizer = { name: FINALIZERS.backup, isWanted: false };
+  const finalizer = { name: FINALIZERS.backup, isDesired: false };
   await setFinalizer(client, backupKind, backup, finalizer, informers.backups);
 }

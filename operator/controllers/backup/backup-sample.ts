@@ -4,7 +4,7 @@ import { backupReadiness, type LastBackup } from "../../plan/backup/backup-readi
 import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { BY_CLUSTER_REF } from "./backup-indexes.ts";
 
 /** The values of the metrics about a cluster's backups, archive and rehearsals. */
@@ -14,10 +14,10 @@ export function backupSample(
 ): Omit<ClusterSample, "conditions" | "members"> {
   const created = schedules.flatMap(({ metadata }) => metadata.creationTimestamp ?? []).map((time) => Date.parse(time));
   const lags = schedules.flatMap((schedule) => schedule.status?.archive?.lagSeconds ?? []);
-  const verdicts = schedules.flatMap(
+  const statuses = schedules.flatMap(
     (schedule) => findCondition(schedule.status?.conditions, "Restorable")?.status ?? [],
   );
-  const restorable = (["False", "Unknown", "True"] as const).find((verdict) => verdicts.includes(verdict));
+  const restorable = (["False", "Unknown", "True"] as const).find((status) => statuses.includes(status));
   const rehearsed = schedules
     .flatMap((schedule) => schedule.status?.lastRehearsal?.time ?? [])
     .map((time) => Date.parse(time));
@@ -31,7 +31,7 @@ export function backupSample(
 }
 
 /** One sample for each name under which schedules back up an external etcd. An EtcdCluster with that name keeps its own series. */
-export function externalSamples({ informers }: Pick<ControllerWorld, "informers">): readonly LabelledSample[] {
+export function externalSamples({ informers }: Pick<ControllerDependencies, "informers">): readonly LabelledSample[] {
   const external = informers.schedules.list().filter(({ spec }) => spec.external);
   const groups = Map.groupBy(external, ({ metadata: { namespace }, spec }) =>
     keyText({ namespace, name: spec.clusterRef.name }),
@@ -40,8 +40,8 @@ export function externalSamples({ informers }: Pick<ControllerWorld, "informers"
     .filter(([key]) => !informers.clusters.get(key))
     .map(([key, schedules]) => {
       const backups = informers.backups.byIndex(BY_CLUSTER_REF, key);
-      const known = { clusterUid: EXTERNAL_FOLDER, backups, schedules, lastBackup: undefined };
-      const { condition, lastBackup } = backupReadiness(known);
+      const inputs = { clusterUid: EXTERNAL_FOLDER, backups, schedules, lastBackup: undefined };
+      const { condition, lastBackup } = backupReadiness(inputs);
       const { namespace, name } = parseKey(key);
       const sample = { ...backupSample(lastBackup, schedules), conditions: [condition], members: [] };
       return { labels: { namespace, cluster: name }, sample };

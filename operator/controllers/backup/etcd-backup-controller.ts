@@ -6,7 +6,7 @@ import type { WorkResult } from "../../kube/work-queue.ts";
 import { missingRecord } from "../../plan/backup/backup-record.ts";
 import {
   failedStatus,
-  latchedStatus,
+  startingStatus,
   lostStatus,
   pendingStatus,
   runningStatus,
@@ -16,64 +16,64 @@ import { backupStep, type BackupStep } from "../../plan/backup/backup-step.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
-import { saysUnreadable } from "../../types/job-error-code.ts";
+import { isUnreadableReason } from "../../types/job-error-code.ts";
 import { backupJobName, FINALIZERS, ANNOTATIONS } from "../../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { isRefusal } from "../refusal-of.ts";
 import { writeStatus } from "../write-status.ts";
 
 /** What a backup waits for usually changes with an event; this is for what does not. */
-const LOOK_AGAIN_MS = 30_000;
+const POLL_MS = 30_000;
 
 /**
  * Reconciles EtcdBackups. For each one, a Job takes a single snapshot, preferably from a healthy follower, and the
  * controller records the result in the status.
  */
 export class EtcdBackupController {
-  readonly #world: ControllerWorld;
+  readonly #dependencies: ControllerDependencies;
 
-  constructor(world: ControllerWorld) {
-    this.#world = world;
+  constructor(dependencies: ControllerDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Takes the backup with that key (`namespace/name`) one step further. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
-    const { client, informers } = this.#world;
-    const known = informers.backups.get(key);
-    if (!known) return undefined;
-    if (known.metadata.deletionTimestamp !== undefined) return removeBackup(this.#world, known);
-    const finalizer = { name: FINALIZERS.backup, isWanted: known.spec.deletionPolicy === "Delete" };
-    const backup = await this.#annotate(await setFinalizer(client, backupKind, known, finalizer, informers.backups));
-    return this.#execute(backup, backupStep(await observeBackup(this.#world, backup)));
+    const { client, informers } = this.#dependencies;
+    const cached = informers.backups.get(key);
+    if (!cached) return undefined;
+    if (cached.metadata.deletionTimestamp !== undefined) return removeBackup(this.#dependencies, cached);
+    const finalizer = { name: FINALIZERS.backup, isDesired: cached.spec.deletionPolicy === "Delete" };
+    const backup = await this.#annotate(await setFinalizer(client, backupKind, cached, finalizer, informers.backups));
+    return this.#execute(backup, backupStep(await observeBackup(this.#dependencies, backup)));
   }
 
   async #execute(backup: EtcdBackup, step: BackupStep): Promise<WorkResult | undefined> {
-    const nowMs = this.#world.clock.unixMs();
+    const nowMs = this.#dependencies.clock.unixMs();
     const { name } = backup.metadata;
     switch (step.kind) {
       case "None":
         return step.retryMs === undefined ? undefined : { requeueAfterMs: step.retryMs };
       case "Wait":
         await this.#write(backup, pendingStatus(backup, step, nowMs));
-        return { requeueAfterMs: LOOK_AGAIN_MS };
-      case "Latch":
-        await this.#write(backup, latchedStatus(backup, step.latch, nowMs));
+        return { requeueAfterMs: POLL_MS };
+      case "RecordTarget":
+        await this.#write(backup, startingStatus(backup, step.target, nowMs));
         return undefined;
       case "CreateJob":
         return this.#createJob(backup, step);
       case "Follow": {
         const written = await this.#write(
           backup,
-          runningStatus(backup, backupJobName(name, "upload"), step.trouble, nowMs),
+          runningStatus(backup, backupJobName(name, "upload"), step.problem, nowMs),
         );
         if (backup.status?.phase !== "Running") this.#emit(written, "BackupStarted", written.status?.message ?? "");
-        return { requeueAfterMs: LOOK_AGAIN_MS };
+        return { requeueAfterMs: POLL_MS };
       }
       case "DeleteJob":
-        await deleteBackupJob(this.#world, backup, "upload");
+        await deleteBackupJob(this.#dependencies, backup, "upload");
         return undefined;
       case "Repeat":
         await this.#write(backup, lostStatus(backup, step.message, nowMs));
@@ -95,14 +95,14 @@ export class EtcdBackupController {
         const written = await this.#write(backup, failedStatus(backup, step, nowMs));
         await failpoint("after-record-backup");
         this.#emit(written, "BackupFailed", step.message);
-        if (saysUnreadable(step.reason)) this.#tellCluster(written, step.message);
+        if (isUnreadableReason(step.reason)) this.#reportOnCluster(written, step.message);
         return undefined;
       }
     }
   }
 
   async #annotate(backup: EtcdBackup): Promise<EtcdBackup> {
-    const { client, informers } = this.#world;
+    const { client, informers } = this.#dependencies;
     const record = missingRecord(backup);
     if (record === undefined) return backup;
     const { name, namespace, resourceVersion } = backup.metadata;
@@ -131,31 +131,31 @@ export class EtcdBackupController {
         ...(claim !== undefined && { claim }),
         ...(backup.spec.fromArchive && { fromArchive: backup.spec.fromArchive }),
       } as const;
-      await createBackupJob(this.#world, backup, task);
+      await createBackupJob(this.#dependencies, backup, task);
     } catch (error) {
       // A quota, or an admission policy: a person has to know.
       if (!isRefusal(error)) throw error;
       const refused = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
-      await this.#write(backup, pendingStatus(backup, refused, this.#world.clock.unixMs()));
-      return { requeueAfterMs: LOOK_AGAIN_MS };
+      await this.#write(backup, pendingStatus(backup, refused, this.#dependencies.clock.unixMs()));
+      return { requeueAfterMs: POLL_MS };
     }
     await failpoint("after-create-backup-job");
     return undefined;
   }
 
   #write(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
-    return writeStatus(this.#world, backupKind, backup, status, this.#world.informers.backups);
+    return writeStatus(this.#dependencies, backupKind, backup, status, this.#dependencies.informers.backups);
   }
 
   /** Whoever follows a recovery looks at the cluster, not at its backups. */
-  #tellCluster({ metadata: { name, namespace }, spec }: EtcdBackup, why: string): void {
-    const regarding = this.#world.informers.clusters.get(keyText({ namespace, name: spec.clusterRef.name }));
-    const note = `the volume of ${spec.member ?? ""} could not be backed up (EtcdBackup ${name}): ${why}`;
+  #reportOnCluster({ metadata: { name, namespace }, spec }: EtcdBackup, cause: string): void {
+    const regarding = this.#dependencies.informers.clusters.get(keyText({ namespace, name: spec.clusterRef.name }));
+    const note = `the volume of ${spec.member ?? ""} could not be backed up (EtcdBackup ${name}): ${cause}`;
     if (regarding) this.#emit(regarding, "VolumeNotBackedUp", note);
   }
 
   #emit(regarding: EtcdBackup | EtcdCluster, reason: EventReason, note: string): void {
     const { type } = EVENT_REASONS[reason];
-    this.#world.events.emit({ regarding, type, reason, action: "TakeBackup", note });
+    this.#dependencies.events.emit({ regarding, type, reason, action: "TakeBackup", note });
   }
 }

@@ -6,19 +6,19 @@ import { keyText } from "../../kube/object-key.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { extraBackupCause } from "../../plan/backup/archive-status.ts";
 import {
-  retentionOf,
+  retentionPolicy,
   decideSchedule,
-  untilNextLookMs,
+  scheduleRequeueDelayMs,
   type ObservedSchedule,
 } from "../../plan/backup/observed-schedule.ts";
-import { beyondRetention } from "../../plan/backup/retention.ts";
+import { expiredBackups } from "../../plan/backup/retention.ts";
 import { scheduleStatus } from "../../plan/backup/schedule-status.ts";
 import { extraBackup, scheduledBackup, type RequestedBackup } from "../../resources/requested-backup.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
@@ -32,28 +32,31 @@ const ARCHIVER_POLL_MS = { archiving: 15_000, otherwise: 5000 } as const;
  * exceed the retention policy, and runs the archiver and the rehearsals.
  */
 export class EtcdBackupScheduleController {
-  readonly #world: ControllerWorld;
+  readonly #dependencies: ControllerDependencies;
 
-  constructor(world: ControllerWorld) {
-    this.#world = world;
+  constructor(dependencies: ControllerDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Does for the schedule with that key (`namespace/name`) what is due. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
-    const { informers } = this.#world;
+    const { informers } = this.#dependencies;
     const schedule = informers.schedules.get(key);
     if (!schedule || schedule.metadata.deletionTimestamp !== undefined) return undefined;
-    const observed = observeSchedule(this.#world, schedule);
+    const observed = observeSchedule(this.#dependencies, schedule);
     const decision = decideSchedule(observed);
     const scheduled =
-      decision.beginMs === undefined ? undefined : await this.#begin(scheduledBackup(schedule, decision.beginMs));
-    const archiver = await reconcileArchiver(this.#world, observed);
+      decision.beginMs === undefined
+        ? undefined
+        : await this.#createBackup(scheduledBackup(schedule, decision.beginMs));
+    const archiver = await reconcileArchiver(this.#dependencies, observed);
     const cause = archiver && decision.beginMs === undefined ? extraBackupCause(observed, archiver) : undefined;
-    const extra = cause === undefined ? undefined : await this.#begin(extraBackup(schedule, observed.nowMs, cause));
-    const { report, againMs, rehearsing } = await reconcileRehearsal(this.#world, observed, archiver);
+    const extra =
+      cause === undefined ? undefined : await this.#createBackup(extraBackup(schedule, observed.nowMs, cause));
+    const { report, requeueAfterMs, rehearsing } = await reconcileRehearsal(this.#dependencies, observed, archiver);
     const created = [scheduled, extra].filter((backup) => backup !== undefined);
     const status = scheduleStatus(withStartedWork(observed, created, rehearsing), decision, archiver, report);
-    const written = await writeStatus(this.#world, backupScheduleKind, schedule, status, informers.schedules);
+    const written = await writeStatus(this.#dependencies, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     const { lastGap } = status.archive ?? {};
     const gapCause = archiver && "state" in archiver ? archiver.state.gapCause : undefined;
@@ -65,34 +68,34 @@ export class EtcdBackupScheduleController {
         report.condition.status === "True" ? "RehearsalPassed" : "RehearsalFailed",
         report.condition.message,
       );
-    await this.#retain(written, observed);
+    await this.#enforceRetention(written, observed);
     const pollMs = isTrue(status.conditions, "Archiving") ? ARCHIVER_POLL_MS.archiving : ARCHIVER_POLL_MS.otherwise;
-    return { requeueAfterMs: Math.min(untilNextLookMs(observed), archiver ? pollMs : Infinity, againMs) };
+    return { requeueAfterMs: Math.min(scheduleRequeueDelayMs(observed), archiver ? pollMs : Infinity, requeueAfterMs) };
   }
 
-  async #begin(wanted: RequestedBackup): Promise<EtcdBackup | undefined> {
-    const { client, informers } = this.#world;
-    const { namespace, name } = wanted.metadata;
+  async #createBackup(desired: RequestedBackup): Promise<EtcdBackup | undefined> {
+    const { client, informers } = this.#dependencies;
+    const { namespace, name } = desired.metadata;
     try {
-      informers.backups.remember(await client.create(backupKind, wanted));
+      informers.backups.remember(await client.create(backupKind, desired));
     } catch (error) {
       // Made before a crash, or by another operator: one is enough.
       if (!isFault(error, "AlreadyExists")) throw error;
-      const there = await client.find(backupKind, { namespace, name });
-      if (there) informers.backups.remember(there);
+      const existing = await client.find(backupKind, { namespace, name });
+      if (existing) informers.backups.remember(existing);
     }
     await failpoint("after-create-backup");
     return informers.backups.get(keyText({ namespace, name }));
   }
 
-  async #retain(schedule: EtcdBackupSchedule, observed: ObservedSchedule): Promise<void> {
-    const retention = retentionOf(schedule);
-    if (!retention || beyondRetention(observed.ended, retention, observed.nowMs).length === 0) return;
+  async #enforceRetention(schedule: EtcdBackupSchedule, observed: ObservedSchedule): Promise<void> {
+    const retention = retentionPolicy(schedule);
+    if (!retention || expiredBackups(observed.ended, retention, observed.nowMs).length === 0) return;
     // A deletion cannot be undone, and a restore or a rehearsal may have begun since the observation.
-    const { ended, backups, nowMs } = observeSchedule(this.#world, schedule);
+    const { ended, backups, nowMs } = observeSchedule(this.#dependencies, schedule);
     const byName = new Map(backups.map((backup) => [backup.metadata.name, backup]));
-    const { client } = this.#world;
-    for (const { name } of beyondRetention(ended, retention, nowMs)) {
+    const { client } = this.#dependencies;
+    for (const { name } of expiredBackups(ended, retention, nowMs)) {
       const backup = byName.get(name);
       if (!backup) continue;
       await failpoint("before-delete-backup");
@@ -103,6 +106,6 @@ export class EtcdBackupScheduleController {
 
   #emit(regarding: EtcdBackupSchedule, reason: EventReason, note: string): void {
     const { type } = EVENT_REASONS[reason];
-    this.#world.events.emit({ regarding, type, reason, action: "KeepSchedule", note });
+    this.#dependencies.events.emit({ regarding, type, reason, action: "KeepSchedule", note });
   }
 }

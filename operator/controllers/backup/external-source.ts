@@ -2,27 +2,27 @@ import type { BackupSource } from "../../plan/backup/backup-source.ts";
 import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import type { External } from "../../types/external-schema.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { externalSecret } from "../external-secret.ts";
 
 /** The source of a backup with `spec.external`. Its Secrets are read only while its Job is still to be created. */
 export async function externalSource(
-  world: Pick<ControllerWorld, "client">,
+  dependencies: Pick<ControllerDependencies, "client">,
   { metadata, status }: EtcdBackup,
   external: External,
 ): Promise<BackupSource> {
   const { endpoints, tlsSecretRef, userSecretRef, passwordKey } = external;
-  const needs = [
+  const requiredSecrets = [
     { reference: userSecretRef, anyOf: [passwordKey], field: "passwordKey" },
     { reference: tlsSecretRef, anyOf: ["ca.crt", "tls.crt"], field: "tlsSecretRef" },
   ];
-  for (const { reference, anyOf, field } of (status?.phase ?? "Pending") === "Pending" ? needs : []) {
+  for (const { reference, anyOf, field } of (status?.phase ?? "Pending") === "Pending" ? requiredSecrets : []) {
     if (!reference) continue;
-    const secret = await externalSecret(world, metadata.namespace, reference.name);
+    const secret = await externalSecret(dependencies, metadata.namespace, reference.name);
     if (!("data" in secret)) return { kind: "Unavailable", ...secret };
     if (anyOf.some((key) => Object.hasOwn(secret.data, key))) continue;
-    const lack = `the Secret ${reference.name} has the keys ${Object.keys(secret.data).join(", ")}, but not ${anyOf.join(" or ")}`;
-    return { kind: "Unavailable", reason: "SecretNotFound", message: `${lack}: check spec.external.${field}` };
+    const problem = `the Secret ${reference.name} has the keys ${Object.keys(secret.data).join(", ")}, but not ${anyOf.join(" or ")}`;
+    return { kind: "Unavailable", reason: "SecretNotFound", message: `${problem}: check spec.external.${field}` };
   }
   return {
     kind: "Ready",

@@ -2,17 +2,17 @@ import { deleteObject } from "../../kube/delete-object.ts";
 import { claimKind, deploymentKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import { archivedClusterId, archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
-import type { JobTrouble } from "../../plan/backup/job-outcome.ts";
+import type { JobProblem } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
-import { archiverDeployment, type ArchiveWork } from "../../resources/archiver-deployment.ts";
+import { archiverDeployment, type ArchiverInputs } from "../../resources/archiver-deployment.ts";
 import type { ArchiverState } from "../../types/archive-schema.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import { archiverName, archiverSelector, hostUrl, PORTS } from "../../types/names.ts";
-import type { ControllerWorld } from "../controller-world.ts";
-import { findOwn } from "../find-own.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
+import { findOwnedObject } from "../find-own.ts";
 import { ForeignObjectError, FormerObjectError } from "../foreign-object-error.ts";
 import { BY_CLUSTER } from "../informers.ts";
-import { kubeletTrouble } from "../kubelet-trouble.ts";
+import { podFailureReason } from "../kubelet-trouble.ts";
 import { ownObject } from "../own-object.ts";
 import { isRefusal } from "../refusal-of.ts";
 
@@ -23,32 +23,33 @@ const STATE_TIMEOUT_MS = 3000;
  * Deployments have no informer, so an operator without the permission still runs everything else.
  */
 export async function reconcileArchiver(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   observed: ObservedSchedule,
 ): Promise<ObservedArchiver | undefined> {
   const { schedule } = observed;
   const { metadata, spec, status } = schedule;
-  const named = ({ name }: { readonly name: string }): string => keyText({ namespace: metadata.namespace, name });
+  const toKey = ({ name }: { readonly name: string }): string => keyText({ namespace: metadata.namespace, name });
   const [cluster, store] = [
-    world.informers.clusters.get(named(spec.clusterRef)),
-    world.informers.stores.get(named(spec.storeRef)),
+    dependencies.informers.clusters.get(toKey(spec.clusterRef)),
+    dependencies.informers.stores.get(toKey(spec.storeRef)),
   ];
   if (!spec.archive) {
-    if (status?.archive) await removeArchiver(world, schedule);
+    if (status?.archive) await removeArchiver(dependencies, schedule);
     return undefined;
   }
   try {
-    const work = cluster && store && { schedule, cluster, store };
-    const trouble = archiveObstacle(observed, cluster) ?? (work && (await unsharedVolume(world, work)));
-    if (trouble || !work) {
-      await removeArchiver(world, schedule);
-      return trouble && { trouble };
+    const inputs = cluster && store && { schedule, cluster, store };
+    const problem = archiveObstacle(observed, cluster) ?? (inputs && (await checkVolumeIsShared(dependencies, inputs)));
+    if (problem || !inputs) {
+      await removeArchiver(dependencies, schedule);
+      return problem && { trouble: problem };
     }
-    if (work.cluster.status?.clusterID === undefined) return duringRestore(await askArchiver(world, work), work);
-    const wanted = archiverDeployment(work, world.platform);
-    const live = await findOwn(world, schedule, deploymentKind, wanted.metadata);
-    await world.applier.apply(deploymentKind, wanted, live, { remember: () => undefined });
-    return await askArchiver(world, work);
+    if (inputs.cluster.status?.clusterID === undefined)
+      return duringRestore(await fetchArchiverState(dependencies, inputs), inputs);
+    const desired = archiverDeployment(inputs, dependencies.platform);
+    const live = await findOwnedObject(dependencies, schedule, deploymentKind, desired.metadata);
+    await dependencies.applier.apply(deploymentKind, desired, live, { remember: () => undefined });
+    return await fetchArchiverState(dependencies, inputs);
   } catch (error) {
     const isForeign = error instanceof ForeignObjectError || error instanceof FormerObjectError;
     if (!isForeign && !isRefusal(error)) throw error;
@@ -57,7 +58,7 @@ export async function reconcileArchiver(
 }
 
 /** The members are stopped on purpose, so the archiver's failure to read them is no news. */
-function duringRestore(archiver: ObservedArchiver, { cluster }: ArchiveWork): ObservedArchiver {
+function duringRestore(archiver: ObservedArchiver, { cluster }: ArchiverInputs): ObservedArchiver {
   const message = `the data of EtcdCluster ${cluster.metadata.name} are being replaced, and a new archive starts afterwards`;
   const restoring = { reason: "Restoring", message };
   if ("trouble" in archiver) return { trouble: restoring };
@@ -65,14 +66,17 @@ function duringRestore(archiver: ObservedArchiver, { cluster }: ArchiveWork): Ob
   return { state: { ...archiver.state, problem: problem.reason === "ClusterUnreachable" ? restoring : problem } };
 }
 
-async function removeArchiver({ client }: ControllerWorld, schedule: EtcdBackupSchedule): Promise<void> {
+async function removeArchiver({ client }: ControllerDependencies, schedule: EtcdBackupSchedule): Promise<void> {
   const { name, namespace } = schedule.metadata;
   const live = ownObject(schedule, await client.find(deploymentKind, { namespace, name: archiverName(name) }));
   if (live) await deleteObject(client, deploymentKind, live, "same-object");
 }
 
 /** The archiver would hold any other volume, and backup Jobs on other nodes would wait for it for ever. */
-async function unsharedVolume({ client }: ControllerWorld, { store }: ArchiveWork): Promise<JobTrouble | undefined> {
+async function checkVolumeIsShared(
+  { client }: ControllerDependencies,
+  { store }: ArchiverInputs,
+): Promise<JobProblem | undefined> {
   const name = store.spec.persistentVolumeClaim?.claimName;
   if (name === undefined) return undefined;
   const { items } = await client.list(claimKind, {
@@ -85,11 +89,11 @@ async function unsharedVolume({ client }: ControllerWorld, { store }: ArchiveWor
   return { reason: "StoreNotShared", message };
 }
 
-const starting = (message: string): ObservedArchiver => ({ trouble: { reason: "ArchiverNotRunning", message } });
+const notRunning = (message: string): ObservedArchiver => ({ trouble: { reason: "ArchiverNotRunning", message } });
 
-async function askArchiver(
-  { informers, askPeer }: ControllerWorld,
-  { schedule, cluster }: ArchiveWork,
+async function fetchArchiverState(
+  { informers, requestPeer }: ControllerDependencies,
+  { schedule, cluster }: ArchiverInputs,
 ): Promise<ObservedArchiver> {
   const labels = Object.entries(archiverSelector(schedule.metadata.name));
   const deployment = `Deployment ${archiverName(schedule.metadata.name)}`;
@@ -101,18 +105,18 @@ async function askArchiver(
     .toSorted(
       (a, b) => Date.parse(b.metadata.creationTimestamp ?? "") - Date.parse(a.metadata.creationTimestamp ?? ""),
     );
-  if (!pod) return starting(`${deployment} has no pod yet: if this lasts, check its events`);
-  const [ip, trouble] = [pod.status?.podIP, kubeletTrouble(pod)];
-  if (!ip || trouble !== undefined)
-    return starting(`the pod of ${deployment} is not running: ${trouble ?? "it is starting"}`);
+  if (!pod) return notRunning(`${deployment} has no pod yet: if this lasts, check its events`);
+  const [ip, problem] = [pod.status?.podIP, podFailureReason(pod)];
+  if (!ip || problem !== undefined)
+    return notRunning(`the pod of ${deployment} is not running: ${problem ?? "it is starting"}`);
   try {
-    const { text } = await askPeer(`${hostUrl(ip, PORTS.metrics)}/state`, { timeoutMs: STATE_TIMEOUT_MS });
+    const { text } = await requestPeer(`${hostUrl(ip, PORTS.metrics)}/state`, { timeoutMs: STATE_TIMEOUT_MS });
     const state = JSON.parse(text) as ArchiverState;
     return state.archive.clusterID === archivedClusterId(cluster)
       ? { state }
-      : starting(`${deployment} is being updated`);
+      : notRunning(`${deployment} is being updated`);
   } catch (error) {
     const advice = `if this lasts, let the operator reach its port ${String(PORTS.metrics)}`;
-    return starting(`the pod of ${deployment} does not respond (${(error as Error).message}): ${advice}`);
+    return notRunning(`the pod of ${deployment} does not respond (${(error as Error).message}): ${advice}`);
   }
 }

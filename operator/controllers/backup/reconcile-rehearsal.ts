@@ -2,7 +2,7 @@ import { deleteObject } from "../../kube/delete-object.ts";
 import { jobKind } from "../../kube/kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { isWindowImminent, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
-import type { JobTrouble } from "../../plan/backup/job-outcome.ts";
+import type { JobProblem } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import {
   backupToRehearse,
@@ -11,20 +11,20 @@ import {
   pendingReport,
   type RehearsalReport,
 } from "../../plan/backup/rehearsal.ts";
-import { rehearsalJob, type RehearsalWork } from "../../resources/rehearsal-job.ts";
+import { rehearsalJob, type RehearsalInputs } from "../../resources/rehearsal-job.ts";
 import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import { ETCD_CLUSTER_SPEC } from "../../types/etcd-cluster-spec.ts";
 import { ANNOTATIONS, ARCHIVE_CONTAINER, LABELS } from "../../types/names.ts";
 import { withDefaults } from "../../types/schema-defaults.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
 import { ownObject } from "../own-object.ts";
 import { isRefusal } from "../refusal-of.ts";
-import { storeOf } from "./backup-observation.ts";
-import { rehearsalJobOf } from "./schedule-observation.ts";
+import { findBackupStore } from "./backup-observation.ts";
+import { findRehearsalJob } from "./schedule-observation.ts";
 import { scheduleTimes } from "./schedule-times.ts";
 
 /** A Job's progress does not queue its schedule. */
@@ -34,33 +34,33 @@ const OBSTACLE_POLL_MS = 30_000;
 /** What to write into the status, and when to reconcile again. */
 export interface RehearsalResult {
   readonly report?: RehearsalReport;
-  readonly againMs: number;
+  readonly requeueAfterMs: number;
   /** The name of the backup whose rehearsal this reconcile has started. */
   readonly rehearsing?: string | undefined;
 }
 
 /** Starts a schedule's rehearsal when it is due, and reports its result. The Job is deleted once the status has that result. */
 export async function reconcileRehearsal(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   observed: ObservedSchedule,
   archiver: ObservedArchiver | undefined,
 ): Promise<RehearsalResult> {
   const { schedule, nowMs } = observed;
   const { metadata, spec, status } = schedule;
-  const job = rehearsalJobOf(world, schedule);
-  const isUnwanted = !spec.rehearsal || job?.metadata.uid === status?.rehearsal?.jobUID;
-  if (job && isUnwanted && job.metadata.deletionTimestamp === undefined)
-    await deleteObject(world.client, jobKind, job, "same-object", { propagation: "Foreground" });
-  if (!spec.rehearsal) return { againMs: Infinity };
+  const job = findRehearsalJob(dependencies, schedule);
+  const isObsolete = !spec.rehearsal || job?.metadata.uid === status?.rehearsal?.jobUID;
+  if (job && isObsolete && job.metadata.deletionTimestamp === undefined)
+    await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
+  if (!spec.rehearsal) return { requeueAfterMs: Infinity };
 
   const times = scheduleTimes({ ...spec.rehearsal, timeZone: spec.timeZone }, nowMs, nowMs);
   if (times.kind === "Invalid") {
     const message = times.problem.replace("spec.schedule", "spec.rehearsal.schedule");
-    return { report: pendingReport(schedule, nowMs, { reason: "InvalidSchedule", message }), againMs: Infinity };
+    return { report: pendingReport(schedule, nowMs, { reason: "InvalidSchedule", message }), requeueAfterMs: Infinity };
   }
   const { nextMs } = times;
-  if (job && !isUnwanted) {
-    const pods = world.informers.pods.byIndex(
+  if (job && !isObsolete) {
+    const pods = dependencies.informers.pods.byIndex(
       BY_CLUSTER,
       keyText({ ...metadata, name: job.metadata.labels?.[LABELS.cluster] ?? "" }),
     );
@@ -71,54 +71,59 @@ export async function reconcileRehearsal(
       backup,
       hasArchive: job.spec?.template.spec?.initContainers?.some(({ name }) => name === ARCHIVE_CONTAINER) === true,
       createdMs: Date.parse(creationTimestamp),
-      outcome: await observeJob(world, job, pods),
+      outcome: await observeJob(dependencies, job, pods),
     };
-    return { report: jobReport(observed, running, nextMs), againMs: JOB_POLL_MS };
+    return { report: jobReport(observed, running, nextMs), requeueAfterMs: JOB_POLL_MS };
   }
   if (spec.suspend)
     return {
       report: pendingReport(schedule, nextMs, status?.rehearsal?.jobUID ? undefined : SUSPENDED),
-      againMs: Infinity,
+      requeueAfterMs: Infinity,
     };
   if (job || (archiver && isWindowImminent(observed, archiver)))
-    return { report: pendingReport(schedule, nextMs), againMs: JOB_POLL_MS };
+    return { report: pendingReport(schedule, nextMs), requeueAfterMs: JOB_POLL_MS };
   if (!isRehearsalDue(observed)) {
     const report = pendingReport(schedule, nextMs);
-    return { report, againMs: Math.max(JOB_POLL_MS, Date.parse(report.rehearsal.nextTime ?? "") - nowMs) };
+    return { report, requeueAfterMs: Math.max(JOB_POLL_MS, Date.parse(report.rehearsal.nextTime ?? "") - nowMs) };
   }
-  const trouble = await begin(world, observed, archiver && "state" in archiver ? archiver.state.archive : undefined);
-  const report = pendingReport(schedule, nextMs, trouble);
-  if (trouble) return { report, againMs: OBSTACLE_POLL_MS };
-  return { report, againMs: JOB_POLL_MS, rehearsing: backupToRehearse(observed)?.metadata.name };
+  const problem = await startRehearsal(
+    dependencies,
+    observed,
+    archiver && "state" in archiver ? archiver.state.archive : undefined,
+  );
+  const report = pendingReport(schedule, nextMs, problem);
+  if (problem) return { report, requeueAfterMs: OBSTACLE_POLL_MS };
+  return { report, requeueAfterMs: JOB_POLL_MS, rehearsing: backupToRehearse(observed)?.metadata.name };
 }
 
-const SUSPENDED: JobTrouble = { reason: "Suspended", message: "spec.suspend is true" };
+const SUSPENDED: JobProblem = { reason: "Suspended", message: "spec.suspend is true" };
 
 /** Creates the Job, or returns why it cannot. */
-async function begin(
-  world: ControllerWorld,
+async function startRehearsal(
+  dependencies: ControllerDependencies,
   observed: ObservedSchedule,
-  offer: ArchiveStatus | undefined,
-): Promise<JobTrouble | undefined> {
+  archiveStatus: ArchiveStatus | undefined,
+): Promise<JobProblem | undefined> {
   const { schedule, obstacle } = observed;
   const backup = backupToRehearse(observed);
-  const cluster = rehearsedCluster(world, schedule);
+  const cluster = rehearsedCluster(dependencies, schedule);
   if (obstacle || !cluster) return obstacle;
   if (!backup) return { reason: "NoBackup", message: "the schedule has no completed backup yet" };
-  const store = storeOf(world, backup);
+  const store = findBackupStore(dependencies, backup);
   if (!store)
     return {
       reason: "StoreNotFound",
       message: `EtcdBackupStore ${backup.spec.storeRef.name} of ${backup.metadata.name} does not exist`,
     };
-  const { clusterID: clusterId, revision } = (store.metadata.name === schedule.spec.storeRef.name && offer) || {};
+  const { clusterID: clusterId, revision } =
+    (store.metadata.name === schedule.spec.storeRef.name && archiveStatus) || {};
   const archive = clusterId !== undefined && revision !== undefined ? { clusterId, revision } : undefined;
-  const wanted = rehearsalJob({ schedule, cluster, store, backup, archive }, world.platform);
+  const desired = rehearsalJob({ schedule, cluster, store, backup, archive }, dependencies.platform);
   try {
-    if (await createJob(world, wanted, (job) => ownObject(schedule, job) !== undefined)) return undefined;
+    if (await createJob(dependencies, desired, (job) => ownObject(schedule, job) !== undefined)) return undefined;
     return {
       reason: "ForeignObject",
-      message: `a Job ${wanted.metadata.name} exists that does not belong to this schedule: delete it`,
+      message: `a Job ${desired.metadata.name} exists that does not belong to this schedule: delete it`,
     };
   } catch (error) {
     if (!isRefusal(error)) throw error;
@@ -128,9 +133,9 @@ async function begin(
 
 /** The cluster whose image and resources the member gets. The backup of an external etcd is rehearsed with the defaults. */
 function rehearsedCluster(
-  { informers }: ControllerWorld,
+  { informers }: ControllerDependencies,
   { metadata, spec }: EtcdBackupSchedule,
-): RehearsalWork["cluster"] | undefined {
+): RehearsalInputs["cluster"] | undefined {
   const { name } = spec.clusterRef;
   if (spec.external) return { metadata: { ...metadata, name }, spec: withDefaults(ETCD_CLUSTER_SPEC, {}) };
   return informers.clusters.get(keyText({ namespace: metadata.namespace, name }));

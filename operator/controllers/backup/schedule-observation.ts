@@ -1,20 +1,20 @@
 import { keyOf, keyText } from "../../kube/object-key.ts";
-import { lookFromMs } from "../../plan/backup/backup-schedule.ts";
-import { endedBackup, outcomeOf } from "../../plan/backup/ended-backup.ts";
+import { scheduleCursorMs } from "../../plan/backup/backup-schedule.ts";
+import { finishedBackup, backupOutcome } from "../../plan/backup/ended-backup.ts";
 import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { ANNOTATIONS, LABELS, rehearsalJobName } from "../../types/names.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { ownObject } from "../own-object.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { scheduleTimes } from "./schedule-times.ts";
 
 /** Observes an EtcdBackupSchedule from the informer caches: its due times and the backups that it has created. */
-export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSchedule): ObservedSchedule {
-  const { informers, clock } = world;
+export function observeSchedule(dependencies: ControllerDependencies, schedule: EtcdBackupSchedule): ObservedSchedule {
+  const { informers, clock } = dependencies;
   const nowMs = clock.unixMs();
   // Those of another cluster are of the time before somebody changed the schedule, and none of its business now.
   const backups = informers.backups
@@ -24,25 +24,28 @@ export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSche
   const { spec, status } = schedule;
   const isImmediate =
     spec.immediate && status?.nextScheduleTime === undefined && status?.lastScheduleTime === undefined;
-  const rehearsing = rehearsalJobOf(world, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
+  const rehearsing = findRehearsalJob(dependencies, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
   const rehearsed = [rehearsing, status?.lastRehearsal?.backup];
-  const rebuilding = storesOfRebuilds(world, schedule);
-  const restoring = snapshotsInUse(world, backups);
+  const rebuilding = storesUsedByRebuilds(dependencies, schedule);
+  const restoring = snapshotsInUse(dependencies, backups);
   return {
     nowMs,
     schedule,
-    times: spec.suspend ? undefined : timesOf(schedule, isImmediate, nowMs),
+    times: spec.suspend ? undefined : computeTimes(schedule, isImmediate, nowMs),
     isImmediate,
     begunMs: backups.flatMap(scheduledForMs),
     active: activeNames(backups),
     ended: backups
       .flatMap(
         (backup) =>
-          endedBackup(backup, rebuilding.has(backup.spec.storeRef.name) || isInUse(world, backup, restoring)) ?? [],
+          finishedBackup(
+            backup,
+            rebuilding.has(backup.spec.storeRef.name) || isInUse(dependencies, backup, restoring),
+          ) ?? [],
       )
-      .map((each) => (rehearsed.includes(each.name) ? { ...each, isRehearsed: true } : each)),
+      .map((finished) => (rehearsed.includes(finished.name) ? { ...finished, isRehearsed: true } : finished)),
     backups,
-    obstacle: obstacleOf(world, schedule),
+    obstacle: findObstacle(dependencies, schedule),
   };
 }
 
@@ -64,28 +67,35 @@ export function withStartedWork(
       !observed.backups.some((known) => known.metadata.name === metadata.name),
   );
   const backups = [...observed.backups, ...added].toSorted(byName);
-  const ended = [...observed.ended, ...added.flatMap((backup) => endedBackup(backup, false) ?? [])];
+  const ended = [...observed.ended, ...added.flatMap((backup) => finishedBackup(backup, false) ?? [])];
   return {
     ...observed,
     begunMs: backups.flatMap(scheduledForMs),
     active: activeNames(backups),
-    ended: ended.map((each) => (each.name === rehearsing ? { ...each, isRehearsed: true } : each)),
+    ended: ended.map((finished) => (finished.name === rehearsing ? { ...finished, isRehearsed: true } : finished)),
     backups,
   };
 }
 
 /** The Job of a schedule's rehearsal, if it has one. */
-export function rehearsalJobOf({ informers }: ControllerWorld, schedule: EtcdBackupSchedule): StoredJob | undefined {
+export function findRehearsalJob(
+  { informers }: ControllerDependencies,
+  schedule: EtcdBackupSchedule,
+): StoredJob | undefined {
   const { name, namespace } = schedule.metadata;
   return ownObject(schedule, informers.jobs.get(keyText({ namespace, name: rehearsalJobName(name) })));
 }
 
-function timesOf({ metadata, spec, status }: EtcdBackupSchedule, isImmediate: boolean, nowMs: number): ScheduleTimes {
+function computeTimes(
+  { metadata, spec, status }: EtcdBackupSchedule,
+  isImmediate: boolean,
+  nowMs: number,
+): ScheduleTimes {
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
   const seen =
     status === undefined ? "Never" : status.observedGeneration === metadata.generation ? "Current" : "Before";
   const nextMs = status?.nextScheduleTime === undefined ? undefined : Date.parse(status.nextScheduleTime);
-  const times = scheduleTimes(spec, lookFromMs({ nowMs, createdMs, seen, nextMs }), nowMs);
+  const times = scheduleTimes(spec, scheduleCursorMs({ nowMs, createdMs, seen, nextMs }), nowMs);
   if (times.kind === "Invalid" || !isImmediate) return times;
   // Named by when the schedule was made: whoever sees it first, it is one backup.
   return { ...times, dueMs: [createdMs, ...times.dueMs] };
@@ -97,7 +107,7 @@ function byName(a: EtcdBackup, b: EtcdBackup): number {
 
 function activeNames(backups: readonly EtcdBackup[]): readonly string[] {
   return backups
-    .filter((backup) => backup.metadata.deletionTimestamp === undefined && outcomeOf(backup) === undefined)
+    .filter((backup) => backup.metadata.deletionTimestamp === undefined && backupOutcome(backup) === undefined)
     .map(({ metadata }) => metadata.name);
 }
 
@@ -108,17 +118,20 @@ function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
 }
 
 /** A rebuild from the archive may start from any backup of its cluster in these stores. */
-function storesOfRebuilds({ informers }: ControllerWorld, { metadata, spec }: EtcdBackupSchedule): ReadonlySet<string> {
+function storesUsedByRebuilds(
+  { informers }: ControllerDependencies,
+  { metadata, spec }: EtcdBackupSchedule,
+): ReadonlySet<string> {
   const cluster = keyText({ namespace: metadata.namespace, name: spec.clusterRef.name });
   const backups = informers.backups.byIndex(BY_CLUSTER_REF, cluster);
-  const rebuilds = backups.filter((backup) => backup.spec.fromArchive && !outcomeOf(backup));
+  const rebuilds = backups.filter((backup) => backup.spec.fromArchive && !backupOutcome(backup));
   return new Set(rebuilds.map((backup) => backup.spec.storeRef.name));
 }
 
 /** The keys of the snapshots that unfinished restores read, by the key of their store. */
 type SnapshotsInUse = ReadonlyMap<string, ReadonlySet<string>>;
 
-function snapshotsInUse({ informers }: ControllerWorld, backups: readonly EtcdBackup[]): SnapshotsInUse {
+function snapshotsInUse({ informers }: ControllerDependencies, backups: readonly EtcdBackup[]): SnapshotsInUse {
   const keysIn = (store: string): readonly string[] =>
     informers.restores
       .byIndex(BY_STORE, store)
@@ -129,7 +142,7 @@ function snapshotsInUse({ informers }: ControllerWorld, backups: readonly EtcdBa
 }
 
 /** A restore reads it until it is over. */
-function isInUse({ informers }: ControllerWorld, backup: EtcdBackup, restoring: SnapshotsInUse): boolean {
+function isInUse({ informers }: ControllerDependencies, backup: EtcdBackup, restoring: SnapshotsInUse): boolean {
   const key = backup.status?.key;
   if (key !== undefined && restoring.get(storeKey(backup))?.has(key) === true) return true;
   return informers.restores.byIndex(BY_BACKUP, keyOf(backup)).some(isUnfinished);
@@ -143,8 +156,8 @@ function isUnfinished({ status }: EtcdRestore): boolean {
   return status?.phase !== "Completed" && status?.phase !== "Failed";
 }
 
-function obstacleOf(
-  { informers }: ControllerWorld,
+function findObstacle(
+  { informers }: ControllerDependencies,
   { metadata: { namespace }, spec }: EtcdBackupSchedule,
 ): ObservedSchedule["obstacle"] {
   const { clusterRef, storeRef } = spec;

@@ -2,7 +2,7 @@ import { Cron } from "croner";
 import type { ScheduleTimes } from "../../plan/backup/observed-schedule.ts";
 
 /** Times of one look; a schedule that was left alone for longer has the newest of them. */
-const DUE_MAX = 100;
+const MAX_DUE_TIMES = 100;
 
 /** When a schedule is due. */
 export interface ScheduleSpec {
@@ -33,7 +33,7 @@ export function scheduleTimes(spec: ScheduleSpec, fromMs: number, nowMs: number)
 function dueTimes(cron: Cron, fromMs: number, nowMs: number): readonly number[] {
   const due: number[] = [];
   for (let time = cron.nextRun(new Date(fromMs)); time && time.getTime() <= nowMs; time = cron.nextRun(time)) {
-    if (due.length < DUE_MAX) due.push(time.getTime());
+    if (due.length < MAX_DUE_TIMES) due.push(time.getTime());
     else return newestTimes(cron, nowMs);
   }
   return due;
@@ -41,7 +41,7 @@ function dueTimes(cron: Cron, fromMs: number, nowMs: number): readonly number[] 
 
 function newestTimes(cron: Cron, nowMs: number): readonly number[] {
   return cron
-    .previousRuns(DUE_MAX, new Date(nowMs + 1))
+    .previousRuns(MAX_DUE_TIMES, new Date(nowMs + 1))
     .map((time) => time.getTime())
     .toSorted((a, b) => a - b);
 }

@@ -1,17 +1,17 @@
 import { hash } from "node:crypto";
 import { keyOf } from "../../kube/object-key.ts";
 import { readRecord, recordPatch, type ClaimRecord } from "../../resources/claim-record.ts";
-import { releaseOf } from "../../resources/etcd-release.ts";
-import type { WantedPart } from "../../resources/wanted-objects.ts";
-import { lifeAfter, lifeOf } from "../../types/cluster-life.ts";
+import { podEtcdRelease } from "../../resources/etcd-release.ts";
+import type { DesiredObject } from "../../resources/wanted-objects.ts";
+import { incarnationAfterRestore, incarnationOf } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { certificateSecretName, LABELS } from "../../types/names.ts";
 import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
 import { certificateData } from "../tls/certificate-secret.ts";
 import type { ClusterObjects, StoredClaim } from "./cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 
-type Caches = Pick<ControllerWorld, "informers">;
+type Caches = Pick<ControllerDependencies, "informers">;
 type Claims = Pick<ClusterObjects, "claims">;
 
 /**
@@ -19,21 +19,21 @@ type Claims = Pick<ClusterObjects, "claims">;
  * completed restores, which a later EtcdCluster reads when it adopts the claims. A cluster records nothing until it has
  * data.
  */
-export function recordParts(
-  world: Caches,
+export function desiredClaimRecords(
+  dependencies: Caches,
   cluster: EtcdCluster,
   objects: Pick<ClusterObjects, "claims" | "statefulSet">,
   settings: Pick<ClaimRecord, "tlsMode" | "isRestricted">,
-): readonly WantedPart[] {
+): readonly DesiredObject[] {
   if (cluster.status?.clusterID === undefined) return [];
-  const claims = claimsOf(objects, [cluster.metadata.uid]);
-  const restores = [...readRecord(claims).restores, ...finishedRestores(world, cluster)];
+  const claims = claimsOwnedBy(objects, [cluster.metadata.uid]);
+  const restores = [...readRecord(claims).restores, ...finishedRestores(dependencies, cluster)];
   const template = objects.statefulSet?.spec?.template;
-  const release = template && releaseOf(template);
+  const release = template && podEtcdRelease(template);
   const record: ClaimRecord = {
     ...settings,
     release,
-    authorityDigest: authorityDigest(world, cluster),
+    authorityDigest: caDigest(dependencies, cluster),
     autoGrowSize: cluster.status.autoGrowSize,
     restores,
   };
@@ -44,33 +44,34 @@ export function recordParts(
 
 /** The record on the claims that `spec.bootstrap.adopt` names, including those that are adopted already. */
 export function adoptedRecord({ metadata, spec }: EtcdCluster, objects: Claims): ClaimRecord {
-  return readRecord(claimsOf(objects, [metadata.uid, spec.bootstrap?.adopt]));
+  return readRecord(claimsOwnedBy(objects, [metadata.uid, spec.bootstrap?.adopt]));
 }
 
 /**
  * What an adoption changes for clients. The claims can tell only until they are adopted, so the notice then stays as it is
  * until `spec.bootstrap.adopt` is removed.
  */
-export function adoptionNotice(world: Caches, cluster: EtcdCluster, objects: Claims): string | undefined {
+export function adoptionNotice(dependencies: Caches, cluster: EtcdCluster, objects: Claims): string | undefined {
   const { metadata, spec, status } = cluster;
   if (spec.bootstrap?.adopt === undefined) return undefined;
-  const left = claimsOf(objects, [spec.bootstrap.adopt]);
-  if (left.length === 0 || status?.clusterID !== undefined) return status?.tls?.notice;
-  const record = readRecord(left);
+  const unadopted = claimsOwnedBy(objects, [spec.bootstrap.adopt]);
+  if (unadopted.length === 0 || status?.clusterID !== undefined) return status?.tls?.notice;
+  const record = readRecord(unadopted);
   const secret = `Secret ${certificateSecretName(metadata.name, "Connection")}`;
   if (record.tlsMode === undefined) {
-    const guess = "the PVCs do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
+    const modeWarning =
+      "the PVCs do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
     const isGuessed = spec.tls?.mode === undefined && spec.auth?.enabled !== true;
-    return `${isGuessed ? `${guess}. ` : ""}The CA may have changed: clients with TLS need the current ${secret}`;
+    return `${isGuessed ? `${modeWarning}. ` : ""}The CA may have changed: clients with TLS need the current ${secret}`;
   }
-  const digest = authorityDigest(world, cluster);
+  const digest = caDigest(dependencies, cluster);
   const isReplaced = digest !== undefined && (record.authorityDigest ?? digest) !== digest;
   return isReplaced && record.tlsMode !== "Disabled"
     ? `the CA of the deleted cluster is gone: clients need the new ${secret}, or the new Secret of their EtcdUser`
     : undefined;
 }
 
-function claimsOf({ claims }: Claims, clusterUids: readonly (string | undefined)[]): readonly StoredClaim[] {
+function claimsOwnedBy({ claims }: Claims, clusterUids: readonly (string | undefined)[]): readonly StoredClaim[] {
   return claims
     .map(({ claim }) => claim)
     .filter(({ metadata }) => clusterUids.includes(metadata.labels?.[LABELS.clusterUid] ?? ""));
@@ -80,13 +81,14 @@ function claimsOf({ claims }: Claims, clusterUids: readonly (string | undefined)
 function finishedRestores({ informers }: Caches, cluster: EtcdCluster): readonly string[] {
   const { uid } = cluster.metadata;
   return informers.restores.byIndex(BY_CLUSTER_REF, keyOf(cluster)).flatMap(({ metadata, spec, status }) => {
-    const isServed = lifeOf(cluster) === lifeAfter(uid, metadata.uid) && cluster.status?.restoring === undefined;
+    const isServing =
+      incarnationOf(cluster) === incarnationAfterRestore(uid, metadata.uid) && cluster.status?.restoring === undefined;
     const isCompleted = status?.phase === "Completed" && status.clusterUID === uid;
-    return spec.inPlace && (isServed || isCompleted) ? [metadata.name] : [];
+    return spec.inPlace && (isServing || isCompleted) ? [metadata.name] : [];
   });
 }
 
-function authorityDigest(world: Caches, cluster: EtcdCluster): string | undefined {
-  const certificate = certificateData(world, cluster, "Authority")?.["tls.crt"];
+function caDigest(dependencies: Caches, cluster: EtcdCluster): string | undefined {
+  const certificate = certificateData(dependencies, cluster, "Authority")?.["tls.crt"];
   return certificate === undefined ? undefined : hash("sha256", certificate).slice(0, 16);
 }

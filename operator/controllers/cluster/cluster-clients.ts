@@ -1,38 +1,41 @@
 import { secretText } from "../../certificates/secret-data.ts";
 import type { MemberClients, MemberTls } from "../../etcd/endpoint-clients.ts";
-import { askingWith, type PeerRequest } from "../../etcd/peer-request.ts";
+import { withPeerTls, type PeerRequest } from "../../etcd/peer-request.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { clientServiceName } from "../../types/names.ts";
 import { certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 
 /** Returns etcd clients for a cluster's members. Over TLS they present the operator's certificate, if it has one. */
 export function clusterClients(
-  { members, informers }: Pick<ControllerWorld, "members" | "informers">,
+  { members, informers }: Pick<ControllerDependencies, "members" | "informers">,
   cluster: EtcdCluster,
 ): MemberClients {
   const tls = operatorIdentity({ informers }, cluster);
-  return tls ? members.with(tls) : members;
+  return tls ? members.withTls(tls) : members;
 }
 
 /** The way to the peer ports of a cluster's members. */
 export function clusterPeers(
-  { askPeer, informers }: Pick<ControllerWorld, "askPeer" | "informers">,
+  { requestPeer, informers }: Pick<ControllerDependencies, "requestPeer" | "informers">,
   cluster: EtcdCluster,
 ): PeerRequest {
-  return askingWith(askPeer, operatorIdentity({ informers }, cluster));
+  return withPeerTls(requestPeer, operatorIdentity({ informers }, cluster));
 }
 
 /** One for each state of a Secret, which the caches hold: whoever connects with it keeps what was made of it. */
 const identities = new WeakMap<StoredSecret, MemberTls | undefined>();
 
-function operatorIdentity(world: Pick<ControllerWorld, "informers">, cluster: EtcdCluster): MemberTls | undefined {
-  const secret = certificateSecret(world, cluster, "Operator");
-  if (secret && !identities.has(secret)) identities.set(secret, identityIn(secret, cluster));
+function operatorIdentity(
+  dependencies: Pick<ControllerDependencies, "informers">,
+  cluster: EtcdCluster,
+): MemberTls | undefined {
+  const secret = certificateSecret(dependencies, cluster, "Operator");
+  if (secret && !identities.has(secret)) identities.set(secret, parseIdentity(secret, cluster));
   return secret && identities.get(secret);
 }
 
-function identityIn({ metadata, data }: StoredSecret, cluster: EtcdCluster): MemberTls | undefined {
+function parseIdentity({ metadata, data }: StoredSecret, cluster: EtcdCluster): MemberTls | undefined {
   const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => secretText(data, name));
   if (ca === undefined || cert === undefined || key === undefined) return undefined;
   return {

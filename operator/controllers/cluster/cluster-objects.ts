@@ -1,10 +1,10 @@
 import type { claimKind, podKind, statefulSetKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { Claim, Pod, StatefulSet } from "../../plan/cluster/observation.ts";
-import { isOfLife } from "../../resources/pod-template.ts";
+import { belongsToIncarnation } from "../../resources/pod-template.ts";
 import { needsRestart } from "../../resources/restart-request.ts";
 import { isFromTemplate } from "../../resources/template-hash.ts";
-import { lifeOf } from "../../types/cluster-life.ts";
+import { incarnationOf } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import {
   FINALIZERS,
@@ -16,9 +16,9 @@ import {
   ANNOTATIONS,
 } from "../../types/names.ts";
 import { quantityValue } from "../../types/quantity.ts";
-import { wantedVolumeSize } from "../../resources/volume-size.ts";
+import { desiredVolumeSize } from "../../resources/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
-import { kubeletTrouble } from "../kubelet-trouble.ts";
+import { podFailureReason } from "../kubelet-trouble.ts";
 import { isOwnerless, ownObject } from "../own-object.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
@@ -66,14 +66,15 @@ export function observedStatefulSet(
   firstUncertified?: number,
 ): StatefulSet | undefined {
   if (!set) return undefined;
-  const seen = (set.status as { readonly observedGeneration?: number } | undefined)?.observedGeneration ?? 0;
+  const observedGeneration =
+    (set.status as { readonly observedGeneration?: number } | undefined)?.observedGeneration ?? 0;
   const { generation = 0 } = set.metadata as { readonly generation?: number };
   const template = set.spec?.template;
   return {
     replicas: set.spec?.replicas ?? 0,
-    templateObserved: seen >= generation,
+    templateObserved: observedGeneration >= generation,
     ...(firstUncertified !== undefined && { firstUncertified }),
-    ...(template && !isOfLife(template, lifeOf(cluster)) && { isFormer: true }),
+    ...(template && !belongsToIncarnation(template, incarnationOf(cluster)) && { isFormer: true }),
     ...(isOrphaning(set) && { isOrphaning: true }),
   };
 }
@@ -92,7 +93,7 @@ export function observedPod(
   const { name, uid, creationTimestamp, deletionTimestamp } = pod.metadata;
   const ready = pod.status?.conditions?.find(({ type }) => type === "Ready");
   const since = ready?.lastTransitionTime ?? creationTimestamp;
-  const trouble = kubeletTrouble(pod);
+  const problem = podFailureReason(pod);
   const withdrawnAt = pod.metadata.annotations?.[ANNOTATIONS.withdrawnAt];
   return {
     ordinal,
@@ -102,11 +103,11 @@ export function observedPod(
     ready: ready?.status === "True" && deletionTimestamp === undefined,
     upToDate: isFromTemplate(pod.metadata, set?.spec?.template) && !needsRestart(pod, set),
     sinceMs: deletedMs(pod) ?? (since === undefined ? 0 : Date.parse(since)),
-    ...(trouble !== undefined && { trouble }),
+    ...(problem !== undefined && { problem }),
     ...startState(pod),
     ...(withdrawnAt !== undefined && { withdrawnMs: Date.parse(withdrawnAt) }),
-    ...(!isOfLife(pod, lifeOf(cluster)) && { isFormer: true }),
-    ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set) || isOfEarlierSet(pod, set)) && {
+    ...(!belongsToIncarnation(pod, incarnationOf(cluster)) && { isFormer: true }),
+    ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set) || belongsToEarlierSet(pod, set)) && {
       isOrphan: true,
     }),
   };
@@ -129,16 +130,16 @@ function deletedMs({ metadata: { deletionTimestamp, deletionGracePeriodSeconds =
 export function observedClaim(ordinal: number, claim: StoredClaim, cluster: EtcdCluster): Claim {
   const { uid, deletionTimestamp, labels, annotations } = claim.metadata;
   const owner = labels?.[LABELS.clusterUid];
-  const isOurs = owner === cluster.metadata.uid;
+  const isOwned = owner === cluster.metadata.uid;
   const size = claim.spec?.resources?.requests?.["storage"];
   const capacity = claim.status?.capacity?.["storage"];
   return {
     ordinal,
     uid,
     terminating: deletionTimestamp !== undefined,
-    isOurs,
-    ...(!isOurs && owner !== undefined && { formerUid: owner }),
-    isFilled: annotations?.[ANNOTATIONS.restoredFor] === lifeOf(cluster),
+    isOwned,
+    ...(!isOwned && owner !== undefined && { formerUid: owner }),
+    isRestored: annotations?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster),
     ...(size !== undefined && { size }),
     ...(capacity !== undefined && { capacity }),
   };
@@ -151,11 +152,11 @@ export function grantedBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjec
     const size = status?.capacity?.["storage"] ?? spec?.resources?.requests?.["storage"];
     return size === undefined ? [] : (quantityValue(size) ?? []);
   });
-  return sizes.length > 0 ? Math.min(...sizes) : (quantityValue(wantedVolumeSize(cluster)) ?? 0);
+  return sizes.length > 0 ? Math.min(...sizes) : (quantityValue(desiredVolumeSize(cluster)) ?? 0);
 }
 
 /** The cache may still show the owner that a pod had before its StatefulSet was replaced. */
-function isOfEarlierSet(
+function belongsToEarlierSet(
   { metadata: { ownerReferences = [] } }: StoredPod,
   set: StoredStatefulSet | undefined,
 ): boolean {

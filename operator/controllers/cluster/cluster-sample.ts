@@ -6,13 +6,13 @@ import { backupSample } from "../backup/backup-sample.ts";
 /** Converts a cluster's status into the values of its Prometheus metrics. `lookedAtMs` is when it was observed. */
 export function clusterSample(
   { spec, status }: EtcdCluster,
-  lookedAtMs: number,
+  observedAtMs: number,
   schedules: readonly EtcdBackupSchedule[],
 ): ClusterSample {
   const { readyReplicas = 0, voters, learners, lastBackup, tls, conditions = [], members = [] } = status ?? {};
   return {
-    lookedAtSeconds: lookedAtMs / 1000,
-    wantedMembers: spec.replicas,
+    observedAtSeconds: observedAtMs / 1000,
+    desiredMembers: spec.replicas,
     readyMembers: readyReplicas,
     ...(voters !== undefined && { voters }),
     ...(learners !== undefined && { learners }),

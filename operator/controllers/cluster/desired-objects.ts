@@ -2,28 +2,28 @@ import { secretText } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { votersToKeep } from "../../plan/cluster/disruption.ts";
 import { claimSettings } from "../../resources/member-claim.ts";
-import type { OutsideAddress } from "../../resources/outside-addresses.ts";
-import { isOfLife } from "../../resources/pod-template.ts";
+import type { ExternalAddress } from "../../resources/outside-addresses.ts";
+import { belongsToIncarnation } from "../../resources/pod-template.ts";
 import { restartBaseline } from "../../resources/restart-request.ts";
-import { tlsModeOf } from "../../resources/tls-mode.ts";
+import { podTlsMode } from "../../resources/tls-mode.ts";
 import type { StatefulSetState } from "../../resources/stateful-set.ts";
 import type { TemplateChange } from "../../resources/template-change.ts";
-import { wantedObjects, type WantedPart } from "../../resources/wanted-objects.ts";
+import { buildClusterObjects, type DesiredObject } from "../../resources/wanted-objects.ts";
 import type { TlsMode } from "../../types/tls-schema.ts";
 import { hasCertificateFor } from "../../types/brought-secret.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import { lifeOf } from "../../types/cluster-life.ts";
+import { incarnationOf } from "../../types/cluster-life.ts";
 import { ANNOTATIONS, LABELS, memberObjectName, PORTS } from "../../types/names.ts";
 import { certificateData } from "../tls/certificate-secret.ts";
-import { recordParts } from "./claim-records.ts";
+import { desiredClaimRecords } from "./claim-records.ts";
 import type { StoredStatefulSet } from "./cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { memberData } from "../tls/leaf-data.ts";
 import { objectNames } from "./object-names.ts";
 import type { ObjectsWithSecrets } from "../tls/observe-member-secrets.ts";
 import { usesTls } from "../tls/observe-tls.ts";
 import { ownObject } from "../own-object.ts";
-import { selectsServing, servingParts } from "./serving-labels.ts";
+import { selectsServing, desiredServingLabels } from "./serving-labels.ts";
 
 /** The observed state, other than the spec, that the desired objects depend on. */
 export interface DesiredInputs {
@@ -32,7 +32,7 @@ export interface DesiredInputs {
   /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
   readonly isRestricted: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
-  readonly outside: readonly OutsideAddress[];
+  readonly outside: readonly ExternalAddress[];
   /** The TLS mode with which clients can reach every member. */
   readonly tlsMode: TlsMode;
 }
@@ -43,40 +43,41 @@ export interface DesiredInputs {
  * plan decides, and its immutable fields.
  */
 export function desiredObjects(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
   { change, minAvailable, isRestricted, outside, tlsMode }: DesiredInputs,
-): readonly WantedPart[] {
+): readonly DesiredObject[] {
   const { statefulSet, claims, pods, secrets } = objects;
-  const names = objectNames(world, cluster, statefulSet);
-  const budget = world.informers.disruptionBudgets.get(
+  const names = objectNames(dependencies, cluster, statefulSet);
+  const budget = dependencies.informers.disruptionBudgets.get(
     keyText({ name: names.budget, namespace: cluster.metadata.namespace }),
   );
-  const trusting = hasCertificateFor(cluster, "Connection")
-    ? certificateData(world, cluster, "Connection")
-    : memberData(world, cluster)[0];
-  const parts = wantedObjects(cluster, world.platform, {
-    statefulSet: statefulSet && change && stateOf(statefulSet, change),
+  const trustSource = hasCertificateFor(cluster, "Connection")
+    ? certificateData(dependencies, cluster, "Connection")
+    : memberData(dependencies, cluster)[0];
+  const baseObjects = buildClusterObjects(cluster, dependencies.platform, {
+    statefulSet: statefulSet && change && statefulSetState(statefulSet, change),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
     // While the voters are unknown, the disruption budget stays unchanged.
     minAvailable: minAvailable ?? Number(budget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
     names,
-    selectsLife: pods.every(
-      ({ pod }) => pod.metadata.labels?.[LABELS.life] !== undefined || !isOfLife(pod, lifeOf(cluster)),
+    selectsIncarnation: pods.every(
+      ({ pod }) =>
+        pod.metadata.labels?.[LABELS.life] !== undefined || !belongsToIncarnation(pod, incarnationOf(cluster)),
     ),
     selectsServing: selectsServing(objects),
     isRestricted,
-    areMetricsOpen: areMetricsOpen(world, cluster),
-    spareSecrets: secrets.spare,
+    areMetricsOpen: areMetricsOpen(dependencies, cluster),
+    unusedSecrets: secrets.spare,
     connection: {
       hasTls: tlsMode === "Required",
-      authority: tlsMode === "Disabled" ? undefined : secretText(trusting, "ca.crt"),
+      ca: tlsMode === "Disabled" ? undefined : secretText(trustSource, "ca.crt"),
     },
     tls: usesTls(cluster, objects)
       ? {
-          isServed: pods.every(({ pod }) => tlsModeOf(pod) !== "Disabled"),
-          hasAuthority: certificateData(world, cluster, "Authority") !== undefined,
+          isServed: pods.every(({ pod }) => podTlsMode(pod) !== "Disabled"),
+          hasCA: certificateData(dependencies, cluster, "Authority") !== undefined,
           outsideHosts: outside.map(({ host }) => host),
           members: secrets.needed,
           mounted: secrets.mounted,
@@ -84,13 +85,13 @@ export function desiredObjects(
       : undefined,
   });
   return [
-    ...servingParts(cluster, objects, world.clock.unixMs()),
-    ...parts,
-    ...recordParts(world, cluster, objects, { tlsMode, isRestricted }),
+    ...desiredServingLabels(cluster, objects, dependencies.clock.unixMs()),
+    ...baseObjects,
+    ...desiredClaimRecords(dependencies, cluster, objects, { tlsMode, isRestricted }),
   ];
 }
 
-function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): boolean {
+function areMetricsOpen({ informers }: ControllerDependencies, cluster: EtcdCluster): boolean {
   const { name, namespace } = cluster.metadata;
   const policy = ownObject(
     cluster,
@@ -102,13 +103,13 @@ function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): b
   return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
 }
 
-function stateOf(set: StoredStatefulSet, { by, last, settled }: TemplateChange): StatefulSetState {
+function statefulSetState(set: StoredStatefulSet, { cause, lastCause, preserved }: TemplateChange): StatefulSetState {
   const { spec } = set;
   const template = spec?.volumeClaimTemplates?.[0];
   return {
     replicas: spec?.replicas ?? 0,
-    cause: by === "None" ? last : by,
-    settled,
+    cause: cause === "None" ? lastCause : cause,
+    preserved,
     restartBaseline: restartBaseline(set),
     ...(template && { claim: claimSettings(template) }),
   };

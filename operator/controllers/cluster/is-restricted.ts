@@ -1,9 +1,9 @@
 import { readRecord } from "../../resources/claim-record.ts";
-import { wasFounded } from "../../types/cluster-life.ts";
+import { wasBootstrapped } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { memberObjectName } from "../../types/names.ts";
 import type { StoredStatefulSet, ClusterObjects } from "./cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { hasObject } from "./object-names.ts";
 
 /**
@@ -13,15 +13,15 @@ import { hasObject } from "./object-names.ts";
  * field.
  */
 export function isRestricted(
-  { informers }: ControllerWorld,
+  { informers }: ControllerDependencies,
   cluster: EtcdCluster,
   set: StoredStatefulSet | undefined,
   claims: ClusterObjects["claims"] = [],
 ): boolean {
   const { metadata, status } = cluster;
   // No cluster is founded beside the claims of a deleted one, so this one will adopt them, and their clients.
-  const kept = claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
-  const isNew = set === undefined && !wasFounded(cluster) && readRecord(kept).isRestricted !== false;
+  const retainedClaims = claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
+  const isNew = set === undefined && !wasBootstrapped(cluster) && readRecord(retainedClaims).isRestricted !== false;
   return (
     isNew ||
     status?.restricted === true ||

@@ -4,7 +4,7 @@ import { keyText } from "../../kube/object-key.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { memberObjectName } from "../../types/names.ts";
 import type { StoredStatefulSet } from "./cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { ownObject } from "../own-object.ts";
 
 /** The names of a cluster's ServiceAccount and PodDisruptionBudget. */
@@ -18,16 +18,16 @@ export interface ObjectNames {
  * own name, as older releases create them, that name is kept: changing the account would restart the pods.
  */
 export function objectNames(
-  { informers }: ControllerWorld,
+  { informers }: ControllerDependencies,
   cluster: EtcdCluster,
   set: StoredStatefulSet | undefined,
 ): ObjectNames {
   const { name } = cluster.metadata;
-  const nameIn = (informer: Pick<Informer<KubeObject>, "get">): string =>
+  const chooseName = (informer: Pick<Informer<KubeObject>, "get">): string =>
     hasObject(cluster, informer, name) ? name : memberObjectName(name);
   return {
-    account: set?.spec?.template.spec?.serviceAccountName ?? nameIn(informers.serviceAccounts),
-    budget: nameIn(informers.disruptionBudgets),
+    account: set?.spec?.template.spec?.serviceAccountName ?? chooseName(informers.serviceAccounts),
+    budget: chooseName(informers.disruptionBudgets),
   };
 }
 

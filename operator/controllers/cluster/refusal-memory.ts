@@ -2,15 +2,15 @@ import { refusalKey } from "../../plan/cluster/refusal-backoff.ts";
 import type { Refusal } from "../../plan/cluster/refusal.ts";
 import type { Step } from "../../plan/cluster/step.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { RefusalWords } from "../refusal-of.ts";
+import type { RefusalDetails } from "../refusal-of.ts";
 
 const RETRY_MIN_MS = 2_000;
 /** As long as that, at most, a status may go on telling of a refusal that is over. */
 const RETRY_MAX_MS = 40_000;
 /** Whatever was not tried again for so long after its time is not wanted any more. */
-const FORGOTTEN_AFTER_MS = 20_000;
+const EXPIRY_MS = 20_000;
 
-interface Remembered extends Refusal {
+interface TrackedRefusal extends Refusal {
   readonly attempts: number;
   /** Of the spec with which it was refused: another one is tried at once. */
   readonly generation: number;
@@ -20,48 +20,53 @@ interface Remembered extends Refusal {
  * Remembers, for each cluster, the steps that the API server refused and when to retry them. The refusals become part
  * of the observation. They are kept only in memory: a restarted operator rediscovers them by trying the steps.
  */
-export class RefusalMemory {
-  readonly #byCluster = new Map<string, ReadonlyMap<string, Remembered>>();
+export class RefusalTracker {
+  readonly #byCluster = new Map<string, ReadonlyMap<string, TrackedRefusal>>();
 
   /** What is refused to a cluster at the moment. `isOver`: what was to be done with that step is done. */
-  of(
+  current(
     { metadata: { uid, generation = 0 } }: EtcdCluster,
     nowMs: number,
-    isOver: (key: string) => boolean,
+    isResolved: (key: string) => boolean,
   ): readonly Refusal[] {
-    const known = this.#byCluster.get(uid);
-    if (!known) return [];
-    const lasting = [...known].filter(([key, { retryAtMs }]) => {
-      return nowMs < retryAtMs + FORGOTTEN_AFTER_MS && !isOver(key);
+    const tracked = this.#byCluster.get(uid);
+    if (!tracked) return [];
+    const active = [...tracked].filter(([key, { retryAtMs }]) => {
+      return nowMs < retryAtMs + EXPIRY_MS && !isResolved(key);
     });
-    this.#keep(uid, new Map(lasting));
-    return lasting.map(([key, { reason, message, retryAtMs, generation: refused }]) => {
-      return { key, reason, message, retryAtMs: refused === generation ? retryAtMs : nowMs };
+    this.#store(uid, new Map(active));
+    return active.map(([key, { reason, message, retryAtMs, generation: refusedGeneration }]) => {
+      return { key, reason, message, retryAtMs: refusedGeneration === generation ? retryAtMs : nowMs };
     });
   }
 
   /** Notes that a step was refused; whether that is news. */
-  note({ metadata: { uid, generation = 0 } }: EtcdCluster, step: Step, words: RefusalWords, nowMs: number): boolean {
+  record(
+    { metadata: { uid, generation = 0 } }: EtcdCluster,
+    step: Step,
+    refusal: RefusalDetails,
+    nowMs: number,
+  ): boolean {
     const key = refusalKey(step);
-    const known = this.#byCluster.get(uid) ?? new Map<string, Remembered>();
-    const before = known.get(key);
-    const attempts = before?.generation === generation ? before.attempts + 1 : 1;
+    const tracked = this.#byCluster.get(uid) ?? new Map<string, TrackedRefusal>();
+    const previous = tracked.get(key);
+    const attempts = previous?.generation === generation ? previous.attempts + 1 : 1;
     const retryAtMs = nowMs + Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** (attempts - 1));
-    this.#keep(uid, new Map([...known, [key, { key, ...words, retryAtMs, attempts, generation }]]));
-    return before?.message !== words.message;
+    this.#store(uid, new Map([...tracked, [key, { key, ...refusal, retryAtMs, attempts, generation }]]));
+    return previous?.message !== refusal.message;
   }
 
   /** Notes that a step was taken. */
   clear(uid: string, step: Step): void {
-    const known = this.#byCluster.get(uid);
-    if (known) this.#keep(uid, new Map([...known].filter(([key]) => key !== refusalKey(step))));
+    const tracked = this.#byCluster.get(uid);
+    if (tracked) this.#store(uid, new Map([...tracked].filter(([key]) => key !== refusalKey(step))));
   }
 
   forget(uid: string): void {
     this.#byCluster.delete(uid);
   }
 
-  #keep(uid: string, refusals: ReadonlyMap<string, Remembered>): void {
+  #store(uid: string, refusals: ReadonlyMap<string, TrackedRefusal>): void {
     if (refusals.size === 0) this.#byCluster.delete(uid);
     else this.#byCluster.set(uid, refusals);
   }

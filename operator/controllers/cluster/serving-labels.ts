@@ -1,4 +1,4 @@
-import type { WantedPart } from "../../resources/wanted-objects.ts";
+import type { DesiredObject } from "../../resources/wanted-objects.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS, ordinalOfPod } from "../../types/names.ts";
 import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
@@ -7,11 +7,11 @@ import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
  * Computes the pod labels that take members out of the client Service before a scale-down or a renewal removes them.
  * They stay in the Service while no other member is ready. A pod that lacks the label gets it only when the cluster shrinks.
  */
-export function servingParts(
+export function desiredServingLabels(
   cluster: EtcdCluster,
   { pods, statefulSet }: ClusterObjects,
   nowMs: number,
-): readonly WantedPart[] {
+): readonly DesiredObject[] {
   const { type, phase, target } = cluster.status?.operation ?? {};
   const renewed =
     type === "Renew" && phase === "RemoveMember" ? ordinalOfPod(cluster.metadata.name, target ?? "") : undefined;
@@ -22,7 +22,7 @@ export function servingParts(
   return pods.map(({ ordinal, pod: { metadata } }) => {
     const serves = !shrinks || stays(ordinal);
     const label = metadata.labels?.[LABELS.serving] ?? (shrinks ? undefined : "true");
-    const isRight = label === String(serves) || metadata.deletionTimestamp !== undefined;
+    const isUpToDate = label === String(serves) || metadata.deletionTimestamp !== undefined;
     const patch = {
       metadata: {
         uid: metadata.uid,
@@ -31,7 +31,7 @@ export function servingParts(
         annotations: { [ANNOTATIONS.withdrawnAt]: serves ? null : new Date(nowMs).toISOString() },
       },
     };
-    return { kind: "Pod", name: metadata.name, patch: isRight ? undefined : patch };
+    return { kind: "Pod", name: metadata.name, patch: isUpToDate ? undefined : patch };
   });
 }
 

@@ -7,17 +7,17 @@ import type { StoredPod } from "./cluster-objects.ts";
  * It uses the operator's own clock, because the clocks of the API server and the kubelets may differ from it. Time
  * before the container runs, such as a slow image pull, does not count. A restarted operator counts from zero.
  */
-export class SilenceMemory {
+export class UnresponsiveTracker {
   /** By the UIDs of cluster and pod. */
   readonly #clusters = new Map<string, ReadonlyMap<string, number>>();
 
   /** Takes what a look at all pods of a cluster has found, and gives the beginnings of their silence. */
-  note(clusterUid: string, silent: readonly StoredPod[], nowMs: number): ReadonlyMap<string, number> {
-    const before = this.#clusters.get(clusterUid);
-    const uids = silent.filter(isRunning).map(({ metadata }) => metadata.uid);
-    const now = new Map(uids.map((uid) => [uid, before?.get(uid) ?? nowMs]));
-    this.#clusters.set(clusterUid, now);
-    return now;
+  update(clusterUid: string, unresponsive: readonly StoredPod[], nowMs: number): ReadonlyMap<string, number> {
+    const previous = this.#clusters.get(clusterUid);
+    const uids = unresponsive.filter(isRunning).map(({ metadata }) => metadata.uid);
+    const current = new Map(uids.map((uid) => [uid, previous?.get(uid) ?? nowMs]));
+    this.#clusters.set(clusterUid, current);
+    return current;
   }
 
   forget(clusterUid: string): void {

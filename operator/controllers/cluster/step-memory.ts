@@ -1,10 +1,10 @@
 import type { Decision } from "../../plan/cluster/decision.ts";
 import type { Step } from "../../plan/cluster/step.ts";
 
-interface Remembered {
+interface LastStep {
   readonly step: string;
   /** Why it was not possible yet. */
-  readonly why?: string;
+  readonly waitReason?: string;
 }
 
 /**
@@ -12,18 +12,18 @@ interface Remembered {
  * many times. This memory lets the controller log it once and show the members' response in the condition. It affects
  * only messages, never decisions.
  */
-export class StepMemory {
-  readonly #last = new Map<string, Remembered>();
+export class StepTracker {
+  readonly #last = new Map<string, LastStep>();
 
   /** The decision with the reason for which the same step was not possible before. */
-  explained(clusterUid: string, decision: Decision): Decision {
-    const { step, why } = this.#last.get(clusterUid) ?? {};
-    if (why === undefined || step !== JSON.stringify(decision.step)) return decision;
-    return { ...decision, message: `${decision.message}: ${why}` };
+  withWaitReason(clusterUid: string, decision: Decision): Decision {
+    const { step, waitReason } = this.#last.get(clusterUid) ?? {};
+    if (waitReason === undefined || step !== JSON.stringify(decision.step)) return decision;
+    return { ...decision, message: `${decision.message}: ${waitReason}` };
   }
 
   /** Notes that a step is begun; whether that is news. */
-  begins(clusterUid: string, step: Step): boolean {
+  recordStart(clusterUid: string, step: Step): boolean {
     const text = JSON.stringify(step);
     if (this.#last.get(clusterUid)?.step === text) return false;
     this.#last.set(clusterUid, { step: text });
@@ -31,10 +31,10 @@ export class StepMemory {
   }
 
   /** Notes why a step is not possible yet; whether that is news. */
-  waits(clusterUid: string, step: Step, why: string): boolean {
-    const isNews = this.#last.get(clusterUid)?.why !== why;
-    this.#last.set(clusterUid, { step: JSON.stringify(step), why });
-    return isNews;
+  recordWait(clusterUid: string, step: Step, waitReason: string): boolean {
+    const isNew = this.#last.get(clusterUid)?.waitReason !== waitReason;
+    this.#last.set(clusterUid, { step: JSON.stringify(step), waitReason });
+    return isNew;
   }
 
   forget(clusterUid: string): void {

@@ -16,35 +16,35 @@ import { restoreStep } from "../../plan/restore/restore-step.ts";
 import { restoredCluster } from "../../resources/restored-cluster.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { isRefusal } from "../refusal-of.ts";
 import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
 
 /** What a restore waits for usually changes with an event; this is for what is over at a certain time. */
-const LOOK_AGAIN_MS = 15_000;
+const POLL_MS = 15_000;
 
 /**
  * Reconciles EtcdRestores: resolves the snapshot, creates the EtcdCluster (or asks an existing one to restore in
  * place), and tracks that cluster until the restore is complete.
  */
 export class EtcdRestoreController {
-  readonly #world: ControllerWorld;
+  readonly #dependencies: ControllerDependencies;
 
-  constructor(world: ControllerWorld) {
-    this.#world = world;
+  constructor(dependencies: ControllerDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Takes the restore with that key (`namespace/name`) one step further. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
-    const restore = this.#world.informers.restores.get(key);
+    const restore = this.#dependencies.informers.restores.get(key);
     if (!restore || restore.metadata.deletionTimestamp !== undefined) return undefined;
-    return this.#execute(restore, restoreStep(await observeRestore(this.#world, restore)));
+    return this.#execute(restore, restoreStep(await observeRestore(this.#dependencies, restore)));
   }
 
   async #execute(restore: EtcdRestore, step: RestoreStep): Promise<WorkResult | undefined> {
-    const nowMs = this.#world.clock.unixMs();
+    const nowMs = this.#dependencies.clock.unixMs();
     switch (step.kind) {
       case "None":
         return undefined;
@@ -55,18 +55,22 @@ export class EtcdRestoreController {
       }
       case "Wait":
         await this.#write(restore, progressStatus(restore, step, nowMs));
-        return { requeueAfterMs: LOOK_AGAIN_MS };
-      case "Latch": {
+        return { requeueAfterMs: POLL_MS };
+      case "RecordTarget": {
         const written = await this.#write(restore, resolvedStatus(restore, step.snapshot, nowMs));
         if (step.found !== undefined) this.#emit(written, "BackupFound", step.found);
         return undefined;
       }
       case "Search":
-        return this.#look(restore, () => createFindJob(this.#world, restore), "after-create-find-job");
+        return this.#startSourceJob(restore, () => createFindJob(this.#dependencies, restore), "after-create-find-job");
       case "Check":
-        return this.#look(restore, () => createCheckJob(this.#world, restore, step.snapshot), "after-create-check-job");
+        return this.#startSourceJob(
+          restore,
+          () => createCheckJob(this.#dependencies, restore, step.snapshot),
+          "after-create-check-job",
+        );
       case "SearchAgain":
-        await deleteFindJob(this.#world, restore);
+        await deleteFindJob(this.#dependencies, restore);
         return undefined;
       case "CreateCluster":
         return this.#createCluster(restore, step.snapshot);
@@ -89,10 +93,10 @@ export class EtcdRestoreController {
   }
 
   /** Only a Job can look into a store. */
-  async #look(
+  async #startSourceJob(
     restore: EtcdRestore,
     createJob: () => Promise<void>,
-    done: "after-create-find-job" | "after-create-check-job",
+    failpointName: "after-create-find-job" | "after-create-check-job",
   ): Promise<WorkResult | undefined> {
     try {
       await createJob();
@@ -101,29 +105,33 @@ export class EtcdRestoreController {
       const message = `cannot create the Job that reads the backup store: ${error.message}`;
       return this.#execute(restore, { kind: "Wait", phase: "Validating", reason: "JobRefused", message });
     }
-    await failpoint(done);
+    await failpoint(failpointName);
     return undefined;
   }
 
   async #createCluster(restore: EtcdRestore, snapshot: RestoreSnapshot): Promise<WorkResult | undefined> {
-    const { client, informers } = this.#world;
-    const wanted = restoredCluster(restore, snapshot);
+    const { client, informers } = this.#dependencies;
+    const desired = restoredCluster(restore, snapshot);
     try {
-      informers.clusters.remember(await client.create(clusterKind, wanted));
+      informers.clusters.remember(await client.create(clusterKind, desired));
     } catch (error) {
-      if (isRefusal(error)) return this.#refused(restore, error, error.fault.kind === "Invalid");
+      if (isRefusal(error)) return this.#handleClusterRefusal(restore, error, error.fault.kind === "Invalid");
       // Made before a crash, or somebody else's: the next look tells which, by its annotation.
       if (!isFault(error, "AlreadyExists")) throw error;
-      const { namespace, name } = wanted.metadata;
-      const there = await client.find(clusterKind, { namespace, name });
-      if (there) informers.clusters.remember(there);
+      const { namespace, name } = desired.metadata;
+      const existing = await client.find(clusterKind, { namespace, name });
+      if (existing) informers.clusters.remember(existing);
     }
     await failpoint("after-create-restored-cluster");
     return { requeueAfterMs: 0 };
   }
 
   /** What the spec says is wrong stays wrong; a quota or a policy may change. */
-  async #refused(restore: EtcdRestore, { message }: Error, isFinal: boolean): Promise<WorkResult | undefined> {
+  async #handleClusterRefusal(
+    restore: EtcdRestore,
+    { message }: Error,
+    isFinal: boolean,
+  ): Promise<WorkResult | undefined> {
     const refusal = { reason: "ClusterRefused", message: `cannot create the EtcdCluster: ${message}` };
     return this.#execute(
       restore,
@@ -132,11 +140,11 @@ export class EtcdRestoreController {
   }
 
   #write(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
-    return writeStatus(this.#world, restoreKind, restore, status, this.#world.informers.restores);
+    return writeStatus(this.#dependencies, restoreKind, restore, status, this.#dependencies.informers.restores);
   }
 
   #emit(regarding: EtcdRestore, reason: EventReason, note: string): void {
     const { type } = EVENT_REASONS[reason];
-    this.#world.events.emit({ regarding, type, reason, action: "Restore", note });
+    this.#dependencies.events.emit({ regarding, type, reason, action: "Restore", note });
   }
 }

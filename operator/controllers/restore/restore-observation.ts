@@ -1,38 +1,41 @@
 import { keyText } from "../../kube/object-key.ts";
-import { fetchOutcome, type FilledVolume } from "../../plan/restore/fetch-outcome.ts";
+import { fetchOutcome, type RestoredVolume } from "../../plan/restore/fetch-outcome.ts";
 import { restoreSource } from "../../plan/restore/restore-source.ts";
 import type { RestoreObservation } from "../../plan/restore/restore-progress.ts";
 import { readRecord } from "../../resources/claim-record.ts";
-import { lifeOf } from "../../types/cluster-life.ts";
+import { incarnationOf } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { LABELS, ordinalOfClaim, ANNOTATIONS, claimName } from "../../types/names.ts";
 import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
 import { sourceJobOutcome } from "./source-job.ts";
 
 /** Builds the observation that `restoreStep` decides on, from the informer caches. */
-export async function observeRestore(world: ControllerWorld, restore: EtcdRestore): Promise<RestoreObservation> {
-  const { informers, clock } = world;
+export async function observeRestore(
+  dependencies: ControllerDependencies,
+  restore: EtcdRestore,
+): Promise<RestoreObservation> {
+  const { informers, clock } = dependencies;
   const { namespace } = restore.metadata;
   const { clusterName, source } = restore.spec;
   const nowMs = clock.unixMs();
-  const at = (name: string): string => keyText({ namespace, name });
-  const cluster = informers.clusters.get(at(clusterName));
+  const toKey = (name: string): string => keyText({ namespace, name });
+  const cluster = informers.clusters.get(toKey(clusterName));
   return {
     nowMs,
     restore,
     source: restoreSource(restore, {
       nowMs,
-      backup: source.backupRef && informers.backups.get(at(source.backupRef.name)),
-      hasStore: (name) => informers.stores.get(at(name)) !== undefined,
-      search: await sourceJobOutcome(world, restore, "find"),
+      backup: source.backupRef && informers.backups.get(toKey(source.backupRef.name)),
+      hasStore: (name) => informers.stores.get(toKey(name)) !== undefined,
+      search: await sourceJobOutcome(dependencies, restore, "find"),
     }),
     cluster,
-    leftClaims: informers.claims
-      .byIndex(BY_CLUSTER, at(clusterName))
+    retainedClaims: informers.claims
+      .byIndex(BY_CLUSTER, toKey(clusterName))
       .filter(
         ({ metadata }) =>
           ordinalOfClaim(clusterName, metadata.name) !== undefined &&
@@ -40,22 +43,22 @@ export async function observeRestore(world: ControllerWorld, restore: EtcdRestor
       )
       .map(({ metadata }) => metadata.name)
       .toSorted(),
-    recorded: readRecord(informers.claims.byIndex(BY_CLUSTER, at(clusterName))).restores,
-    check: await sourceJobOutcome(world, restore, "check"),
+    recorded: readRecord(informers.claims.byIndex(BY_CLUSTER, toKey(clusterName))).restores,
+    check: await sourceJobOutcome(dependencies, restore, "check"),
     fetch: cluster
-      ? fetchOutcome(await restoreJobOutcome(world, cluster), filledVolume(world, cluster))
+      ? fetchOutcome(await restoreJobOutcome(dependencies, cluster), restoredVolume(dependencies, cluster))
       : { kind: "NotBegun" },
     archives: informers.schedules
-      .byIndex(BY_CLUSTER_REF, at(clusterName))
+      .byIndex(BY_CLUSTER_REF, toKey(clusterName))
       .flatMap(({ status }) => status?.archive ?? []),
   };
 }
 
 /** What the first member's claim says of its volume, if that was filled for this very cluster. */
-function filledVolume({ informers }: ControllerWorld, cluster: EtcdCluster): FilledVolume | undefined {
+function restoredVolume({ informers }: ControllerDependencies, cluster: EtcdCluster): RestoredVolume | undefined {
   const { name, namespace } = cluster.metadata;
   const { annotations } = informers.claims.get(keyText({ namespace, name: claimName(name, 0) }))?.metadata ?? {};
-  if (annotations?.[ANNOTATIONS.restoredFor] !== lifeOf(cluster)) return undefined;
+  if (annotations?.[ANNOTATIONS.restoredFor] !== incarnationOf(cluster)) return undefined;
   const revision = annotations[ANNOTATIONS.restoredRevision];
   return { revision: revision === undefined ? undefined : Number(revision) };
 }

@@ -8,7 +8,7 @@ import { isTrue } from "../../types/condition.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { claimName, sourceJobName, type SourceJobPurpose } from "../../types/names.ts";
 import type { StoredJob } from "../backup/backup-job-outcome.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
@@ -17,27 +17,30 @@ import { observeJob } from "../observe-job.ts";
  * Creates the Job that finds the latest backup in a store. This file manages the two Jobs that inspect an EtcdRestore's
  * source: this one, and the one that checks the snapshot.
  */
-export async function createFindJob(world: ControllerWorld, restore: EtcdRestore): Promise<void> {
+export async function createFindJob(dependencies: ControllerDependencies, restore: EtcdRestore): Promise<void> {
   const { name = "" } = restore.spec.source.latest?.storeRef ?? {};
-  await createSourceJob(world, restore, name, { purpose: "find" });
+  await createSourceJob(dependencies, restore, name, { purpose: "find" });
 }
 
 /** Makes the Job that reads the snapshot of a restore to its end. */
 export async function createCheckJob(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   restore: EtcdRestore,
   { storeRef, key, sha256 }: RestoreSnapshot,
 ): Promise<void> {
-  await createSourceJob(world, restore, storeRef.name, {
+  await createSourceJob(dependencies, restore, storeRef.name, {
     purpose: "check",
     key,
     ...(sha256 !== undefined && { sha256 }),
-    ...targetClaim(world, restore),
+    ...targetClaim(dependencies, restore),
   });
 }
 
 /** A cluster that does not serve has nothing to lose by stopping, and its first claim may be the one that is lost. */
-function targetClaim({ informers }: ControllerWorld, { metadata, spec }: EtcdRestore): { readonly claimName?: string } {
+function targetClaim(
+  { informers }: ControllerDependencies,
+  { metadata, spec }: EtcdRestore,
+): { readonly claimName?: string } {
   const { namespace } = metadata;
   const name = claimName(spec.clusterName, 0);
   const cluster = informers.clusters.get(keyText({ namespace, name: spec.clusterName }));
@@ -48,39 +51,43 @@ function targetClaim({ informers }: ControllerWorld, { metadata, spec }: EtcdRes
 
 /** Its name has the restore's UID, so that one is enough. */
 async function createSourceJob(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   restore: EtcdRestore,
   storeName: string,
   task: SourceTask,
 ): Promise<void> {
-  const { informers, platform } = world;
+  const { informers, platform } = dependencies;
   const { namespace } = restore.metadata;
   const { clusterName, inPlace, template } = restore.spec;
   const store = informers.stores.get(keyText({ namespace, name: storeName }));
   if (!store) throw new Error(`EtcdBackupStore ${storeName} no longer exists`);
   const live = inPlace ? informers.clusters.get(keyText({ namespace, name: clusterName })) : undefined;
-  await createJob(world, sourceJob(restore, { task, store, cluster: live?.spec ?? template }, platform), () => true);
+  await createJob(
+    dependencies,
+    sourceJob(restore, { task, store, cluster: live?.spec ?? template }, platform),
+    () => true,
+  );
 }
 
 /** Deletes the one that looks for the backup. */
-export async function deleteFindJob(world: ControllerWorld, restore: EtcdRestore): Promise<void> {
-  const job = jobOf(world, restore, "find");
-  if (job) await deleteObject(world.client, jobKind, job, "same-object", { propagation: "Foreground" });
+export async function deleteFindJob(dependencies: ControllerDependencies, restore: EtcdRestore): Promise<void> {
+  const job = findSourceJob(dependencies, restore, "find");
+  if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
 }
 
 /** How one of them stands. */
 export function sourceJobOutcome(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   restore: EtcdRestore,
   purpose: SourceJobPurpose,
 ): Promise<JobOutcome> {
   const cluster = keyText({ namespace: restore.metadata.namespace, name: restore.spec.clusterName });
-  const pods = world.informers.pods.byIndex(BY_CLUSTER, cluster);
-  return observeJob(world, jobOf(world, restore, purpose), pods);
+  const pods = dependencies.informers.pods.byIndex(BY_CLUSTER, cluster);
+  return observeJob(dependencies, findSourceJob(dependencies, restore, purpose), pods);
 }
 
-function jobOf(
-  { informers }: ControllerWorld,
+function findSourceJob(
+  { informers }: ControllerDependencies,
   { metadata: { name, namespace, uid } }: EtcdRestore,
   purpose: SourceJobPurpose,
 ): StoredJob | undefined {

@@ -5,10 +5,10 @@ import { ORDINALS } from "../../resources/member-secrets.ts";
 import { hasCertificateFor } from "../../types/brought-secret.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, type CertificatePurpose } from "../../types/names.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { ownObject } from "../own-object.ts";
 
-type Caches = Pick<ControllerWorld, "informers">;
+type Caches = Pick<ControllerDependencies, "informers">;
 export type StoredSecret = NonNullable<(typeof secretKind)["objects"]>;
 
 /**
@@ -16,12 +16,12 @@ export type StoredSecret = NonNullable<(typeof secretKind)["objects"]>;
  * the spec does not call for that certificate.
  */
 export function certificateSecret(
-  world: Caches,
+  dependencies: Caches,
   cluster: EtcdCluster,
   purpose: CertificatePurpose,
 ): StoredSecret | undefined {
   if (!hasCertificateFor(cluster, purpose)) return undefined;
-  return ownSecret(world, cluster, certificateSecretName(cluster.metadata.name, purpose));
+  return ownSecret(dependencies, cluster, certificateSecretName(cluster.metadata.name, purpose));
 }
 
 /** The Secret of that name, if there is one that belongs to the cluster. */
@@ -30,17 +30,17 @@ export function ownSecret({ informers }: Caches, cluster: EtcdCluster, name: str
 }
 
 /** The Secrets that there are for members: the one that they share, and those of their own. */
-export function storedMemberSecrets(world: Caches, cluster: EtcdCluster): readonly StoredSecret[] {
+export function storedMemberSecrets(dependencies: Caches, cluster: EtcdCluster): readonly StoredSecret[] {
   const { name } = cluster.metadata;
   const names = [certificateSecretName(name, "Members"), ...ORDINALS.map((ordinal) => memberSecretName(name, ordinal))];
-  return names.flatMap((each) => ownSecret(world, cluster, each) ?? []);
+  return names.flatMap((secretName) => ownSecret(dependencies, cluster, secretName) ?? []);
 }
 
 /** Data of the Secret for that purpose. */
 export function certificateData(
-  world: Caches,
+  dependencies: Caches,
   cluster: EtcdCluster,
   purpose: CertificatePurpose,
 ): SecretData | undefined {
-  return certificateSecret(world, cluster, purpose)?.data;
+  return certificateSecret(dependencies, cluster, purpose)?.data;
 }

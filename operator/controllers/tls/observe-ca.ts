@@ -1,23 +1,23 @@
-import { leafIn } from "../../certificates/leaf-in.ts";
-import { officeIn } from "../../certificates/succession.ts";
-import { caRotation, endsAnnouncement, type CaRotation } from "../../plan/tls/ca-rotation.ts";
+import { parseLeafCertificate } from "../../certificates/leaf-in.ts";
+import { parseClusterCAs } from "../../certificates/succession.ts";
+import { caRotation, isAnnouncementComplete, type CaRotation } from "../../plan/tls/ca-rotation.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { certificateData } from "./certificate-secret.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { leafData } from "./leaf-data.ts";
 
 /**
  * Observes the stage of the cluster's CA rotation, and whether it is time to record that all Secrets trust the new CA.
  */
 export function observeCa(
-  world: Pick<ControllerWorld, "informers" | "clock">,
+  dependencies: Pick<ControllerDependencies, "informers" | "clock">,
   cluster: EtcdCluster,
-): { readonly change: CaRotation | undefined; readonly endsAnnouncement: boolean } {
-  const office = officeIn(certificateData(world, cluster, "Authority"));
-  const leaves = leafData(world, cluster).flatMap((data) => leafIn(data) ?? []);
-  const nowMs = world.clock.unixMs();
+): { readonly change: CaRotation | undefined; readonly isAnnouncementComplete: boolean } {
+  const cas = parseClusterCAs(certificateData(dependencies, cluster, "Authority"));
+  const leaves = leafData(dependencies, cluster).flatMap((data) => parseLeafCertificate(data) ?? []);
+  const nowMs = dependencies.clock.unixMs();
   return {
-    change: office && caRotation(office, leaves, nowMs),
-    endsAnnouncement: office !== undefined && endsAnnouncement(office, leaves, nowMs),
+    change: cas && caRotation(cas, leaves, nowMs),
+    isAnnouncementComplete: cas !== undefined && isAnnouncementComplete(cas, leaves, nowMs),
   };
 }

@@ -1,25 +1,25 @@
-import { leafIn } from "../../certificates/leaf-in.ts";
-import { officeIn } from "../../certificates/succession.ts";
-import { signsUnnoticed } from "../../plan/tls/ca-rotation.ts";
+import { parseLeafCertificate } from "../../certificates/leaf-in.ts";
+import { parseClusterCAs } from "../../certificates/succession.ts";
+import { canReissueSafely } from "../../plan/tls/ca-rotation.ts";
 import {
   interimLayout,
   memberSecrets,
   ORDINALS,
-  secretsOf,
-  wantedLayout,
+  secretsForLayouts,
+  desiredSecretLayout,
   type LayoutState,
   type MemberSecrets,
   type SecretLayout,
 } from "../../resources/member-secrets.ts";
-import { isOfCluster } from "../../resources/pod-template.ts";
-import { secretLayoutOf } from "../../resources/tls-mode.ts";
+import { belongsToCluster } from "../../resources/pod-template.ts";
+import { podSecretLayout } from "../../resources/tls-mode.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, ordinalOfPod } from "../../types/names.ts";
 import { certificateData, certificateSecret, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
 import { clusterObjects, type ClusterObjects } from "../cluster/cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 
-type Caches = Pick<ControllerWorld, "informers" | "clock">;
+type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
 /** The state of the members' certificate Secrets: which are needed, which are spare, and which pods mount them. */
 export interface ObservedMemberSecrets {
@@ -31,7 +31,7 @@ export interface ObservedMemberSecrets {
   /** What the next pods mount. */
   readonly layout: SecretLayout;
   /** Whether all of that is there. */
-  readonly areThere: boolean;
+  readonly allExist: boolean;
   /** The first ordinal beyond the StatefulSet whose pod would find no certificate; undefined: there is none. */
   readonly firstUncertified: number | undefined;
 }
@@ -42,70 +42,79 @@ export interface ObjectsWithSecrets extends ClusterObjects {
 }
 
 /** Reads a cluster's objects and its member Secrets from the caches together, so that they are consistent. */
-export function objectsWithSecrets(world: Caches, cluster: EtcdCluster): ObjectsWithSecrets {
-  const objects = clusterObjects(world.informers, cluster);
-  return { ...objects, secrets: observeMemberSecrets(world, cluster, objects) };
+export function objectsWithSecrets(dependencies: Caches, cluster: EtcdCluster): ObjectsWithSecrets {
+  const objects = clusterObjects(dependencies.informers, cluster);
+  return { ...objects, secrets: observeMemberSecrets(dependencies, cluster, objects) };
 }
 
 /** Looks which Secrets the members have, and which they need. */
-function observeMemberSecrets(world: Caches, cluster: EtcdCluster, objects: ClusterObjects): ObservedMemberSecrets {
-  const state = layoutState(world, cluster, objects);
-  const isThere = (name: string): boolean => ownSecret(world, cluster, name) !== undefined;
-  const has = (layout: SecretLayout): boolean => namesOf(cluster, secretsOf([layout], state.size)).every(isThere);
-  const [wanted, needed] = [wantedLayout(state), memberSecrets(state)];
-  const layout = has(wanted) ? wanted : (interimLayout(state) ?? wanted);
-  const names = namesOf(cluster, needed);
-  const stored = storedMemberSecrets(world, cluster).map(({ metadata }) => metadata.name);
+function observeMemberSecrets(
+  dependencies: Caches,
+  cluster: EtcdCluster,
+  objects: ClusterObjects,
+): ObservedMemberSecrets {
+  const state = layoutState(dependencies, cluster, objects);
+  const exists = (name: string): boolean => ownSecret(dependencies, cluster, name) !== undefined;
+  const hasSecretsFor = (layout: SecretLayout): boolean =>
+    secretNames(cluster, secretsForLayouts([layout], state.size)).every(exists);
+  const [desired, needed] = [desiredSecretLayout(state), memberSecrets(state)];
+  const layout = hasSecretsFor(desired) ? desired : (interimLayout(state) ?? desired);
+  const names = secretNames(cluster, needed);
+  const stored = storedMemberSecrets(dependencies, cluster).map(({ metadata }) => metadata.name);
   const replicas = objects.statefulSet?.spec?.replicas ?? 0;
-  const beyond = state.template === "PerMember" ? ORDINALS.slice(replicas) : [];
+  const futureOrdinals = state.template === "PerMember" ? ORDINALS.slice(replicas) : [];
   return {
     needed,
     // The shared one stays until each member has its own: nothing else says whom members trust.
-    spare: has(wanted) ? stored.filter((name) => !names.includes(name)) : [],
+    spare: hasSecretsFor(desired) ? stored.filter((name) => !names.includes(name)) : [],
     mounted: state.template === "PerMember" ? ORDINALS.slice(0, replicas) : [],
     layout,
-    areThere: has(layout),
-    firstUncertified: beyond.find((ordinal) => !isThere(memberSecretName(cluster.metadata.name, ordinal))),
+    allExist: hasSecretsFor(layout),
+    firstUncertified: futureOrdinals.find((ordinal) => !exists(memberSecretName(cluster.metadata.name, ordinal))),
   };
 }
 
 /** Names of the Secrets that members need, be they there or not. */
-export function neededSecretNames(world: Caches, cluster: EtcdCluster): readonly string[] {
-  const objects = clusterObjects(world.informers, cluster);
-  return namesOf(cluster, memberSecrets(layoutState(world, cluster, objects)));
+export function neededSecretNames(dependencies: Caches, cluster: EtcdCluster): readonly string[] {
+  const objects = clusterObjects(dependencies.informers, cluster);
+  return secretNames(cluster, memberSecrets(layoutState(dependencies, cluster, objects)));
 }
 
-function namesOf({ metadata: { name } }: EtcdCluster, { hasShared, ordinals }: MemberSecrets): readonly string[] {
+function secretNames({ metadata: { name } }: EtcdCluster, { hasShared, ordinals }: MemberSecrets): readonly string[] {
   const shared = hasShared ? [certificateSecretName(name, "Members")] : [];
   return [...shared, ...ordinals.map((ordinal) => memberSecretName(name, ordinal))];
 }
 
-function layoutState(world: Caches, cluster: EtcdCluster, { statefulSet, pods, claims }: ClusterObjects): LayoutState {
+function layoutState(
+  dependencies: Caches,
+  cluster: EtcdCluster,
+  { statefulSet, pods, claims }: ClusterObjects,
+): LayoutState {
   const { metadata, spec, status } = cluster;
   // A member that sleeps has only its claim, and one that has lost that too is still in the status. What a member that has
   // left leaves behind does not count: it outlasts the pod, and its Secret would go after the cluster was called ready.
-  const kept = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
+  const retainedClaims = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
   const members = status?.members?.filter(({ id }) => id !== undefined) ?? [];
   const ordinals = [
-    ...[...pods, ...kept].map(({ ordinal }) => ordinal),
+    ...[...pods, ...retainedClaims].map(({ ordinal }) => ordinal),
     ...members.flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
   ];
   // The rows of the status go with the pods, the number of voters stays.
   const counts = [spec.replicas, statefulSet?.spec?.replicas ?? 0, status?.voters ?? 0];
-  const shared = certificateSecret(world, cluster, "Members");
+  const shared = certificateSecret(dependencies, cluster, "Members");
   return {
-    template: secretLayoutOf(statefulSet?.spec?.template),
-    pods: pods.flatMap(({ pod }) => (isOfCluster(pod, metadata.uid) ? (secretLayoutOf(pod) ?? []) : [])),
+    template: podSecretLayout(statefulSet?.spec?.template),
+    pods: pods.flatMap(({ pod }) => (belongsToCluster(pod, metadata.uid) ? (podSecretLayout(pod) ?? []) : [])),
     canFallBack: !statefulSet && shared !== undefined && shared.metadata.deletionTimestamp === undefined,
-    canSign: canSign(world, cluster),
+    canSign: canSign(dependencies, cluster),
     size: Math.max(1, ...counts, ...ordinals.map((ordinal) => ordinal + 1)),
   };
 }
 
-function canSign(world: Caches, cluster: EtcdCluster): boolean {
+function canSign(dependencies: Caches, cluster: EtcdCluster): boolean {
   if (cluster.spec.tls?.secrets) return false;
-  const shared = leafIn(certificateData(world, cluster, "Members"));
+  const shared = parseLeafCertificate(certificateData(dependencies, cluster, "Members"));
   if (!shared) return true;
-  const office = officeIn(certificateData(world, cluster, "Authority"));
-  return office !== undefined && signsUnnoticed(office, shared, world.clock.unixMs());
+  const cas = parseClusterCAs(certificateData(dependencies, cluster, "Authority"));
+  return cas !== undefined && canReissueSafely(cas, shared, dependencies.clock.unixMs());
 }

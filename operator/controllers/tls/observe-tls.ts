@@ -1,15 +1,15 @@
-import { judgeCertificate } from "../../certificates/judge-certificate.ts";
+import { evaluateCertificate } from "../../certificates/judge-certificate.ts";
 import type { ObservedTls } from "../../plan/cluster/observation.ts";
-import { commonTlsMode, nextTlsMode, tlsModeOf, wantedTlsMode } from "../../resources/tls-mode.ts";
+import { commonTlsMode, nextTlsMode, podTlsMode, desiredTlsMode } from "../../resources/tls-mode.ts";
 import { clusterCertificates } from "../../resources/cluster-certificates.ts";
-import { isOfCluster } from "../../resources/pod-template.ts";
+import { belongsToCluster } from "../../resources/pod-template.ts";
 import { hasCertificateFor } from "../../types/brought-secret.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { TlsMode } from "../../types/tls-schema.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
 import { adoptedRecord, adoptionNotice } from "../cluster/claim-records.ts";
 import type { ClusterObjects } from "../cluster/cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { hasProvidedCa } from "./provided-ca.ts";
 import { observeCa } from "./observe-ca.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
@@ -18,12 +18,12 @@ import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods" | "claims">;
 
 /** How members are to take clients in the end. */
-export function wantedTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet" | "claims">): TlsMode {
-  return wantedTlsMode(cluster, templateTls(objects), adoptedRecord(cluster, objects).tlsMode);
+export function desiredTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet" | "claims">): TlsMode {
+  return desiredTlsMode(cluster, templateTls(objects), adoptedRecord(cluster, objects).tlsMode);
 }
 
 function templateTls({ statefulSet }: Pick<TlsObjects, "statefulSet">): TlsMode | undefined {
-  return statefulSet && tlsModeOf(statefulSet.spec?.template);
+  return statefulSet && podTlsMode(statefulSet.spec?.template);
 }
 
 /**
@@ -31,35 +31,35 @@ function templateTls({ statefulSet }: Pick<TlsObjects, "statefulSet">): TlsMode 
  * left of a deleted cluster of that name does not count.
  */
 export function podModes({ metadata }: EtcdCluster, { pods }: Pick<TlsObjects, "pods">): readonly TlsMode[] {
-  return pods.flatMap(({ pod }) => (isOfCluster(pod, metadata.uid) ? [tlsModeOf(pod)] : []));
+  return pods.flatMap(({ pod }) => (belongsToCluster(pod, metadata.uid) ? [podTlsMode(pod)] : []));
 }
 
 /** How the next pods of a cluster take clients. */
 export function nextTls(
-  world: Pick<ControllerWorld, "informers" | "clock">,
+  dependencies: Pick<ControllerDependencies, "informers" | "clock">,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
 ): TlsMode {
   const template = templateTls(objects);
   const modes = podModes(cluster, objects);
-  const mode = wantedTls(cluster, objects);
+  const mode = desiredTls(cluster, objects);
   // With authentication on the operator could not even turn it off without a certificate: first it has to know that it is off.
-  const hasLogin = (modes.length > 0 ? modes : [template ?? "Disabled"]).some((each) => each !== "Disabled");
+  const hasLogin = (modes.length > 0 ? modes : [template ?? "Disabled"]).some((podMode) => podMode !== "Disabled");
   const mayLoseLogin = mode === "Disabled" && hasLogin && cluster.status?.auth?.enabled !== false;
   // The operator needs its own as the members need theirs: it could not look after them.
-  const hasOwn = certificateData(world, cluster, "Operator") !== undefined;
+  const hasOperatorCertificate = certificateData(dependencies, cluster, "Operator") !== undefined;
   return nextTlsMode(mayLoseLogin ? "Optional" : mode, {
     template,
     pods: modes,
-    hasCertificates: hasOwn && objects.secrets.areThere,
-    isAnnounced:
-      !hasCertificateFor(cluster, "Connection") || certificateData(world, cluster, "Connection") !== undefined,
+    hasCertificates: hasOperatorCertificate && objects.secrets.allExist,
+    isClientCertificateReady:
+      !hasCertificateFor(cluster, "Connection") || certificateData(dependencies, cluster, "Connection") !== undefined,
   });
 }
 
 /** Whether the cluster needs certificates: because they are wanted, or as long as anybody uses them. */
 export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
-  const modes = [wantedTls(cluster, objects), templateTls(objects), ...podModes(cluster, objects)];
+  const modes = [desiredTls(cluster, objects), templateTls(objects), ...podModes(cluster, objects)];
   return modes.some((mode) => mode !== undefined && mode !== "Disabled");
 }
 
@@ -68,26 +68,38 @@ export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
  * without pods, the mode is the one that they will start with.
  */
 export function observedTls(
-  world: Pick<ControllerWorld, "informers" | "clock">,
+  dependencies: Pick<ControllerDependencies, "informers" | "clock">,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
 ): ObservedTls {
   const pods = podModes(cluster, objects);
-  const next = nextTls(world, cluster, objects);
-  const notice = adoptionNotice(world, cluster, objects);
+  const next = nextTls(dependencies, cluster, objects);
+  const notice = adoptionNotice(dependencies, cluster, objects);
   const mode = pods.length > 0 ? commonTlsMode(pods) : next;
-  const now = { mode, isAhead: next !== "Disabled", ...(notice !== undefined && mode !== "Disabled" && { notice }) };
-  if (!usesTls(cluster, objects)) return now;
-  const authority = certificateData(world, cluster, "Authority");
-  const nowMs = world.clock.unixMs();
-  const judged = clusterCertificates(cluster, [], objects.secrets.needed).flatMap((wanted) => {
-    const found = judgeCertificate(ownSecret(world, cluster, wanted.secret)?.data, wanted, { authority, nowMs });
-    const isOwnerRenewed = hasProvidedCa(cluster, wanted) || wanted.broughtIn !== undefined;
-    return found ? [isOwnerRenewed ? { ...found, renewalMs: Infinity } : found] : [];
+  const current = {
+    mode,
+    isAhead: next !== "Disabled",
+    ...(notice !== undefined && mode !== "Disabled" && { notice }),
+  };
+  if (!usesTls(cluster, objects)) return current;
+  const caSecret = certificateData(dependencies, cluster, "Authority");
+  const nowMs = dependencies.clock.unixMs();
+  const evaluations = clusterCertificates(cluster, [], objects.secrets.needed).flatMap((desired) => {
+    const result = evaluateCertificate(ownSecret(dependencies, cluster, desired.secret)?.data, desired, {
+      caSecret,
+      nowMs,
+    });
+    const isOwnerRenewed = hasProvidedCa(cluster, desired) || desired.providedSecret !== undefined;
+    return result ? [isOwnerRenewed ? { ...result, renewalMs: Infinity } : result] : [];
   });
-  if (judged.length === 0) return now;
-  const renewalMs = Math.min(...judged.map((each) => each.renewalMs));
-  const expiryMs = Math.min(...judged.map((each) => each.expiryMs));
-  const { change } = observeCa(world, cluster);
-  return { ...now, ...(renewalMs < Infinity && { renewalMs }), expiryMs, ...(change && { authorityChange: change }) };
+  if (evaluations.length === 0) return current;
+  const renewalMs = Math.min(...evaluations.map((evaluation) => evaluation.renewalMs));
+  const expiryMs = Math.min(...evaluations.map((evaluation) => evaluation.expiryMs));
+  const { change } = observeCa(dependencies, cluster);
+  return {
+    ...current,
+    ...(renewalMs < Infinity && { renewalMs }),
+    expiryMs,
+    ...(change && { authorityChange: change }),
+  };
 }

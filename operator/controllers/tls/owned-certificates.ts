@@ -1,15 +1,15 @@
-import { judgeCertificate, namesIn } from "../../certificates/judge-certificate.ts";
-import { certificateIn } from "../../certificates/secret-data.ts";
+import { evaluateCertificate, certificateHosts } from "../../certificates/judge-certificate.ts";
+import { secretCertificate } from "../../certificates/secret-data.ts";
 import { deleteObject } from "../../kube/delete-object.ts";
 import { secretKind } from "../../kube/kinds.ts";
 import type { ClusterObject } from "../../plan/cluster/observation.ts";
-import type { WantedCertificate } from "../../resources/cluster-certificates.ts";
+import type { DesiredCertificate } from "../../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { peerHostSuffix } from "../../types/names.ts";
 import { isProvidedCertificateCurrent } from "./provided-certificate.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
-import type { ControllerWorld } from "../controller-world.ts";
-import { endsSoon } from "../../certificates/given-authority.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
+import { caExpiresSoon } from "../../certificates/given-authority.ts";
 import { hasProvidedCa, isProvidedCa } from "./provided-ca.ts";
 import { inheritedData, memberData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
@@ -17,47 +17,56 @@ import { writeCertificate } from "./write-certificate.ts";
 
 /** Compares one of a cluster's certificate Secrets with its desired state. */
 export function certificateState(
-  world: Pick<ControllerWorld, "informers" | "clock">,
+  dependencies: Pick<ControllerDependencies, "informers" | "clock">,
   cluster: EtcdCluster,
-  wanted: WantedCertificate,
+  desired: DesiredCertificate,
 ): ClusterObject["state"] {
-  const secret = ownSecret(world, cluster, wanted.secret);
+  const secret = ownSecret(dependencies, cluster, desired.secret);
   if (!secret) return "Missing";
-  if (wanted.broughtIn !== undefined)
-    return isProvidedCertificateCurrent(world, cluster, wanted, secret.data) ? "AsWanted" : "Different";
-  if (wanted.purpose === "Authority" && observeCa(world, cluster).endsAnnouncement) return "Different";
-  if (hasProvidedCa(cluster, wanted)) {
-    const isTaken = isProvidedCa(world, cluster, secret.data);
-    return isTaken && !endsSoon(secret.data, world.clock.unixMs()) ? "AsWanted" : "Different";
+  if (desired.providedSecret !== undefined)
+    return isProvidedCertificateCurrent(dependencies, cluster, desired, secret.data) ? "AsWanted" : "Different";
+  if (desired.purpose === "Authority" && observeCa(dependencies, cluster).isAnnouncementComplete) return "Different";
+  if (hasProvidedCa(cluster, desired)) {
+    const isCopied = isProvidedCa(dependencies, cluster, secret.data);
+    return isCopied && !caExpiresSoon(secret.data, dependencies.clock.unixMs()) ? "AsWanted" : "Different";
   }
-  const authority = certificateData(world, cluster, "Authority");
-  const nowMs = world.clock.unixMs();
-  const judged = judgeCertificate(secret.data, wanted, { authority, nowMs });
-  if (judged?.isWellInformed !== true) return "Different";
-  if (judged.flaw === undefined) return "AsWanted";
-  return judged.renewalMs <= nowMs && nowMs < judged.expiryMs ? "Aging" : "Different";
+  const caSecret = certificateData(dependencies, cluster, "Authority");
+  const nowMs = dependencies.clock.unixMs();
+  const evaluation = evaluateCertificate(secret.data, desired, { caSecret, nowMs });
+  if (evaluation?.hasCurrentBundle !== true) return "Different";
+  if (evaluation.problem === undefined) return "AsWanted";
+  return evaluation.renewalMs <= nowMs && nowMs < evaluation.expiryMs ? "Aging" : "Different";
 }
 
 /** Issues or reissues one of a cluster's certificates, with its own key, and writes it to its Secret. */
 export function applyCertificate(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  wanted: WantedCertificate,
+  desired: DesiredCertificate,
 ): Promise<void> {
-  const known = ownSecret(world, cluster, wanted.secret);
-  const isNewMember = !known && wanted.purpose === "Members" && wanted.broughtIn === undefined;
-  const hosts = [...wanted.hosts, ...(isNewMember ? commonHosts(world, cluster) : [])];
-  return writeCertificate(world, cluster, { ...wanted, hosts }, { owner: cluster, known, former: known?.data });
+  const cached = ownSecret(dependencies, cluster, desired.secret);
+  const isNewMember = !cached && desired.purpose === "Members" && desired.providedSecret === undefined;
+  const hosts = [...desired.hosts, ...(isNewMember ? commonHosts(dependencies, cluster) : [])];
+  return writeCertificate(
+    dependencies,
+    cluster,
+    { ...desired, hosts },
+    { owner: cluster, cached, former: cached?.data },
+  );
 }
 
 /** What another member answers to beside its own names: a node that has no member any more still leads to each of them. */
-function commonHosts(world: ControllerWorld, cluster: EtcdCluster): readonly string[] {
-  const other = certificateIn(memberData(world, cluster)[0] ?? inheritedData(world, cluster)[0]);
-  return other ? namesIn(other).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`)) : [];
+function commonHosts(dependencies: ControllerDependencies, cluster: EtcdCluster): readonly string[] {
+  const other = secretCertificate(memberData(dependencies, cluster)[0] ?? inheritedData(dependencies, cluster)[0]);
+  return other ? certificateHosts(other).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`)) : [];
 }
 
 /** Deletes a Secret of the cluster that nobody needs any more. */
-export async function removeCertificate(world: ControllerWorld, cluster: EtcdCluster, name: string): Promise<void> {
-  const known = ownSecret(world, cluster, name);
-  if (known) await deleteObject(world.client, secretKind, known, "same-object");
+export async function removeCertificate(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  name: string,
+): Promise<void> {
+  const cached = ownSecret(dependencies, cluster, name);
+  if (cached) await deleteObject(dependencies.client, secretKind, cached, "same-object");
 }

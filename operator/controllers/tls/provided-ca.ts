@@ -1,59 +1,59 @@
-import { copyOf, givenFlaw, isCopyOf } from "../../certificates/given-authority.ts";
+import { copyProvidedCA, validateProvidedCA, isCopyOfProvidedCA } from "../../certificates/given-authority.ts";
 import type { SecretData } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
-import { authorityRequest, isAnswerTo } from "../../resources/authority-request.ts";
-import type { WantedCertificate } from "../../resources/cluster-certificates.ts";
+import { caCertificateRequest, isIssuedFor } from "../../resources/authority-request.ts";
+import type { DesiredCertificate } from "../../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import { issuedAuthorityName, LABELS } from "../../types/names.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import { issuedCAName, LABELS } from "../../types/names.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { requestCa } from "./request-ca.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
-type Caches = Pick<ControllerWorld, "informers" | "clock">;
+type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
 /**
  * Whether this certificate is a CA that the operator does not generate, because the user provides it or a cert-manager
  * issuer signs it. The functions below validate that CA and copy it for the cluster's own Secret.
  */
-export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<WantedCertificate, "purpose">): boolean {
+export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<DesiredCertificate, "purpose">): boolean {
   return purpose === "Authority" && (spec.tls?.authoritySecretRef ?? spec.tls?.issuerRef) !== undefined;
 }
 
 /** Whether the cluster's authority is what the user has brought last. */
-export function isProvidedCa(world: Caches, cluster: EtcdCluster, own: SecretData | undefined): boolean {
-  const given = givenAuthority(world, cluster);
-  return given !== undefined && isCopyOf(own, given);
+export function isProvidedCa(dependencies: Caches, cluster: EtcdCluster, ownData: SecretData | undefined): boolean {
+  const provided = providedCAData(dependencies, cluster);
+  return provided !== undefined && isCopyOfProvidedCA(ownData, provided);
 }
 
 /** What the Secret with the cluster's authority should have; throws if that is not to be had. */
-export async function takenAuthority(
-  world: ControllerWorld,
+export async function importProvidedCA(
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  wanted: WantedCertificate,
+  desired: DesiredCertificate,
 ): Promise<Readonly<Record<string, string>>> {
-  const request = authorityRequest(cluster);
-  if (request) await requestCa(world, cluster, request);
-  const given = givenAuthority(world, cluster);
-  const secret = `Secret ${givenName(cluster)}`;
-  if (!given) {
+  const request = caCertificateRequest(cluster);
+  if (request) await requestCa(dependencies, cluster, request);
+  const provided = providedCAData(dependencies, cluster);
+  const secret = `Secret ${providedCASecretName(cluster)}`;
+  if (!provided) {
     const label = `${LABELS.authorityOf}=${cluster.metadata.name}`;
     throw new UnfitSecretError(`${secret} does not exist or lacks the label ${label}`);
   }
-  const nowMs = world.clock.unixMs();
-  const flaw = givenFlaw(given, wanted, nowMs);
-  if (flaw !== undefined) throw new UnfitSecretError(`${secret} cannot be used as the cluster's CA: ${flaw}`);
-  return copyOf(given, nowMs);
+  const nowMs = dependencies.clock.unixMs();
+  const problem = validateProvidedCA(provided, desired, nowMs);
+  if (problem !== undefined) throw new UnfitSecretError(`${secret} cannot be used as the cluster's CA: ${problem}`);
+  return copyProvidedCA(provided, nowMs);
 }
 
 /** Only a Secret that names the cluster: who may write an EtcdCluster need not be allowed to sign with every key beside it. */
-function givenAuthority({ informers }: Caches, cluster: EtcdCluster): SecretData | undefined {
+function providedCAData({ informers }: Caches, cluster: EtcdCluster): SecretData | undefined {
   const { name, namespace } = cluster.metadata;
-  const secret = informers.authorities.get(keyText({ namespace, name: givenName(cluster) }));
+  const secret = informers.providedCAs.get(keyText({ namespace, name: providedCASecretName(cluster) }));
   if (secret?.metadata.labels?.[LABELS.authorityOf] !== name) return undefined;
-  const request = authorityRequest(cluster);
-  return !request || isAnswerTo(request, secret.metadata.annotations) ? secret.data : undefined;
+  const request = caCertificateRequest(cluster);
+  return !request || isIssuedFor(request, secret.metadata.annotations) ? secret.data : undefined;
 }
 
-function givenName({ metadata, spec }: EtcdCluster): string {
-  return spec.tls?.authoritySecretRef?.name ?? issuedAuthorityName(metadata.name);
+function providedCASecretName({ metadata, spec }: EtcdCluster): string {
+  return spec.tls?.authoritySecretRef?.name ?? issuedCAName(metadata.name);
 }

@@ -1,28 +1,28 @@
-import { BRIEFLY } from "../../kube/api-call.ts";
+import { SHORT_CALL_LIMITS } from "../../kube/api-call.ts";
 import { certificateKind, secretKind } from "../../kube/kinds.ts";
 import { isFault } from "../../kube/kube-error.ts";
-import { isAnswerTo, type AuthorityRequest } from "../../resources/authority-request.ts";
+import { isIssuedFor, type CACertificateRequest } from "../../resources/authority-request.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { LABELS } from "../../types/names.ts";
-import type { ControllerWorld } from "../controller-world.ts";
-import { findOwn } from "../find-own.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
+import { findOwnedObject } from "../find-own.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 /** Requests the cluster's CA certificate from cert-manager, and throws until it is in its Secret. Safe to repeat. */
 export async function requestCa(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  request: AuthorityRequest,
+  request: CACertificateRequest,
 ): Promise<void> {
-  const { client, informers } = world;
+  const { client, informers } = dependencies;
   const { name, namespace, ownerReferences } = request.metadata;
   const secret = await client.find(secretKind, { namespace, name });
   // cert-manager would overwrite it.
   if (secret && secret.metadata.labels?.[LABELS.authorityOf] !== cluster.metadata.name)
     throw new ForeignObjectError("Secret", name);
-  await applyRequest(world, cluster, request);
-  if (!secret || !isAnswerTo(request, secret.metadata.annotations)) {
+  await applyRequest(dependencies, cluster, request);
+  if (!secret || !isIssuedFor(request, secret.metadata.annotations)) {
     const { kind, name: issuer } = request.spec.issuerRef;
     throw new UnfitSecretError(
       `${kind} ${issuer} has not signed the cluster's CA yet: see kubectl describe certificate ${name}`,
@@ -31,25 +31,29 @@ export async function requestCa(
   // cert-manager leaves its Secrets behind, and this key should go with the cluster.
   const patch = { metadata: { resourceVersion: secret.metadata.resourceVersion, ownerReferences } };
   const isOwned = (secret.metadata.ownerReferences ?? []).length > 0;
-  informers.authorities.remember(
-    isOwned ? secret : await client.mergePatch(secretKind, { namespace, name }, patch, BRIEFLY),
+  informers.providedCAs.remember(
+    isOwned ? secret : await client.mergePatch(secretKind, { namespace, name }, patch, SHORT_CALL_LIMITS),
   );
 }
 
-async function applyRequest(world: ControllerWorld, cluster: EtcdCluster, request: AuthorityRequest): Promise<void> {
+async function applyRequest(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  request: CACertificateRequest,
+): Promise<void> {
   const { name, namespace } = request.metadata;
   try {
-    const live = await findOwn(
-      world,
+    const live = await findOwnedObject(
+      dependencies,
       cluster,
       certificateKind,
       { namespace, name },
       cluster.spec.bootstrap?.adopt === undefined ? undefined : cluster.metadata.name,
     );
-    await world.client.apply(certificateKind, request, { force: live !== undefined, ...BRIEFLY });
+    await dependencies.client.apply(certificateKind, request, { force: live !== undefined, ...SHORT_CALL_LIMITS });
   } catch (error) {
     if (!isFault(error, "NotFound", "Forbidden")) throw error;
-    const needs = "spec.tls.issuerRef requires cert-manager and the chart value certManager.enabled";
-    throw new UnfitSecretError(`${needs}: ${error.message}`, { cause: error });
+    const requirement = "spec.tls.issuerRef requires cert-manager and the chart value certManager.enabled";
+    throw new UnfitSecretError(`${requirement}: ${error.message}`, { cause: error });
   }
 }

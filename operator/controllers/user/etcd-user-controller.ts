@@ -5,7 +5,7 @@ import { userKind } from "../../kube/kvorum-kinds.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { userStatus } from "../../plan/user/user-status.ts";
-import { isLatched, userStep, type UserObservation, type UserStep } from "../../plan/user/user-step.ts";
+import { isUserRecorded, userStep, type UserObservation, type UserStep } from "../../plan/user/user-step.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdUser, EtcdUserStatus } from "../../types/etcd-user.ts";
@@ -14,21 +14,21 @@ import { FINALIZERS } from "../../types/names.ts";
 import { userName } from "../../types/user-names.ts";
 import type { AccountChange } from "../../types/user-account.ts";
 import type { UserReason } from "../../types/user-reason.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
-import { RecentAnswers } from "../recent-answers.ts";
+import { ExpiringCache } from "../recent-answers.ts";
 import { writeStatus } from "../write-status.ts";
-import { changeUser, lookAtAccount, setPassword } from "./user-account.ts";
+import { changeUser, observeAccount, setPassword } from "./user-account.ts";
 import { observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
-import { hasAuthority, passwordOf, writeUserSecret } from "./user-secret.ts";
+import { isCATrusted, storedPassword, writeUserSecret } from "./user-secret.ts";
 
 /** What a user waits for usually changes with an event; this is for what is changed in etcd. */
-const LOOK_AGAIN_MS = 30_000;
+const POLL_MS = 30_000;
 /** What a change has left is looked at soon; not at once, or who changes it back all the time would keep the members busy. */
 const AFTER_CHANGE_MS = 200;
 /** So often etcd is asked whether a user is still as it was made. Each look costs the members two entries of their log. */
-const DRIFT_MS = 300_000;
+const DRIFT_CHECK_INTERVAL_MS = 300_000;
 
 /** What a person has to do something about. */
 const REFUSALS: ReadonlySet<UserReason> = new Set([
@@ -43,75 +43,76 @@ const REFUSALS: ReadonlySet<UserReason> = new Set([
 
 /** Reconciles EtcdUsers: creates each one's etcd user, role and certificate, and checks them periodically for drift. */
 export class EtcdUserController {
-  readonly #world: ControllerWorld;
+  readonly #dependencies: ControllerDependencies;
   /** By UID: for which spec and cluster the user was last seen to be as wanted. */
-  readonly #seen = new RecentAnswers<string>(DRIFT_MS);
+  readonly #verified = new ExpiringCache<string>(DRIFT_CHECK_INTERVAL_MS);
 
-  constructor(world: ControllerWorld) {
-    this.#world = world;
+  constructor(dependencies: ControllerDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Takes the user with that key (`namespace/name`) one step further. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
-    const { client, informers } = this.#world;
-    const known = informers.users.get(key);
-    if (!known) return undefined;
-    if (known.metadata.deletionTimestamp !== undefined) {
-      this.#seen.forget(known.metadata.uid);
-      return removeUser(this.#world, known);
+    const { client, informers } = this.#dependencies;
+    const cached = informers.users.get(key);
+    if (!cached) return undefined;
+    if (cached.metadata.deletionTimestamp !== undefined) {
+      this.#verified.forget(cached.metadata.uid);
+      return removeUser(this.#dependencies, cached);
     }
-    const finalizer = { name: FINALIZERS.user, isWanted: true };
-    const user = await setFinalizer(client, userKind, known, finalizer, informers.users);
-    const seen = observeUser(this.#world, user);
-    const observation = { ...seen, account: "AsWanted" } as const;
+    const finalizer = { name: FINALIZERS.user, isDesired: true };
+    const user = await setFinalizer(client, userKind, cached, finalizer, informers.users);
+    const observed = observeUser(this.#dependencies, user);
+    const observation = { ...observed, account: "AsWanted" } as const;
     const step = userStep(observation);
     // What stands in the way already need not be asked of etcd, nor what was seen a short while ago.
-    const isHeldUp = step.kind === "Wait" || step.kind === "LookAgain";
-    if (isHeldUp || !seen.cluster || this.#wasSeen(user, seen.cluster)) return this.#execute(observation, step);
-    const account = await lookAtAccount(this.#world, user, seen.cluster);
-    return this.#execute(observation, userStep({ ...seen, account }));
+    const isBlocked = step.kind === "Wait" || step.kind === "Requeue";
+    if (isBlocked || !observed.cluster || this.#wasVerified(user, observed.cluster))
+      return this.#execute(observation, step);
+    const account = await observeAccount(this.#dependencies, user, observed.cluster);
+    return this.#execute(observation, userStep({ ...observed, account }));
   }
 
   async #execute({ user, cluster }: UserObservation, step: UserStep): Promise<WorkResult | undefined> {
-    if (step.kind === "LookAgain") return { requeueAfterMs: LOOK_AGAIN_MS };
+    if (step.kind === "Requeue") return { requeueAfterMs: POLL_MS };
     if (step.kind === "Wait") return this.#refuse(user, step.reason, step.message);
     if (!cluster) return undefined;
     switch (step.kind) {
-      case "Latch":
-        await this.#latch(user, cluster);
+      case "RecordTarget":
+        await this.#recordUser(user, cluster);
         return { requeueAfterMs: 0 };
       case "Change":
         return this.#change(user, cluster, step);
       case "WriteSecret":
-        if (step.isSettled) this.#see(user, cluster);
+        if (step.isSettled) this.#markVerified(user, cluster);
         return this.#writeSecret(user, cluster);
       case "SetPassword":
         return this.#setPassword(user, cluster);
       case "None":
-        this.#see(user, cluster);
-        await this.#say(user, "UserReady", readyText(user, cluster));
-        return { requeueAfterMs: DRIFT_MS };
+        this.#markVerified(user, cluster);
+        await this.#setReadyCondition(user, "UserReady", readyMessage(user, cluster));
+        return { requeueAfterMs: DRIFT_CHECK_INTERVAL_MS };
     }
   }
 
   async #setPassword(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
-    const password = passwordOf(this.#world, user);
-    const set = await setPassword(this.#world, user, cluster, password);
-    if (!set.ok) return this.#fail(user, set.failure);
+    const password = storedPassword(this.#dependencies, user);
+    const result = await setPassword(this.#dependencies, user, cluster, password);
+    if (!result.ok) return this.#fail(user, result.failure);
     // The Secret may have changed meanwhile.
-    if (password === passwordOf(this.#world, user)) this.#see(user, cluster);
+    if (password === storedPassword(this.#dependencies, user)) this.#markVerified(user, cluster);
     return { requeueAfterMs: 0 };
   }
 
   #fail(user: EtcdUser, { kind, message }: EtcdFailure): Promise<WorkResult> {
-    return this.#refuse(user, UNAVAILABLE.has(kind) ? "ClusterUnavailable" : "ChangeRefused", message);
+    return this.#refuse(user, TRANSIENT_FAILURES.has(kind) ? "ClusterUnavailable" : "ChangeRefused", message);
   }
 
-  async #latch(user: EtcdUser, cluster: EtcdCluster): Promise<void> {
-    const part = { user: userName(user), clusterUID: cluster.metadata.uid };
-    const message = `creating user ${part.user}`;
-    const status = userStatus(user, { reason: "MakingUser", message }, this.#world.clock.unixMs());
-    await this.#write(user, { ...status, ...part });
+  async #recordUser(user: EtcdUser, cluster: EtcdCluster): Promise<void> {
+    const fields = { user: userName(user), clusterUID: cluster.metadata.uid };
+    const message = `creating user ${fields.user}`;
+    const status = userStatus(user, { reason: "MakingUser", message }, this.#dependencies.clock.unixMs());
+    await this.#write(user, { ...status, ...fields });
     await failpoint("after-latch-user");
   }
 
@@ -120,24 +121,24 @@ export class EtcdUserController {
     cluster: EtcdCluster,
     { changes, isRepair }: Extract<UserStep, { readonly kind: "Change" }>,
   ): Promise<WorkResult> {
-    const changed = await changeUser(this.#world, user, cluster, changes);
+    const changed = await changeUser(this.#dependencies, user, cluster, changes);
     await failpoint("after-change-user");
     if (!changed.ok) return this.#fail(user, changed.failure);
-    const what = wordsOf(changes);
+    const drift = describeDrift(changes);
     if (isRepair)
       this.#emit(
         user,
         "UserRepaired",
-        `reverted a change made to user ${userName(user)} outside the operator: ${what}`,
+        `reverted a change made to user ${userName(user)} outside the operator: ${drift}`,
       );
     return { requeueAfterMs: AFTER_CHANGE_MS };
   }
 
   async #writeSecret(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
-    if (!hasAuthority(this.#world, cluster))
+    if (!isCATrusted(this.#dependencies, cluster))
       return this.#awaitSecret(user, `waiting until the members of EtcdCluster ${cluster.metadata.name} trust its CA`);
     try {
-      await writeUserSecret(this.#world, user, cluster);
+      await writeUserSecret(this.#dependencies, user, cluster);
     } catch (error) {
       if (isFault(error, "Forbidden", "Invalid"))
         return this.#refuse(user, "SecretRefused", `the API server rejected the request to ${error.message}`);
@@ -151,46 +152,53 @@ export class EtcdUserController {
   /** A user that is Ready stays so, because its Secret may only be due for renewal. */
   async #awaitSecret(user: EtcdUser, message: string): Promise<WorkResult> {
     if (findCondition(user.status?.conditions, "Ready")?.reason === "MakingUser")
-      await this.#say(user, "MakingUser", message);
-    return { requeueAfterMs: LOOK_AGAIN_MS };
+      await this.#setReadyCondition(user, "MakingUser", message);
+    return { requeueAfterMs: POLL_MS };
   }
 
   async #refuse(user: EtcdUser, reason: UserReason, message: string): Promise<WorkResult> {
-    await this.#say(user, reason, message);
-    return { requeueAfterMs: LOOK_AGAIN_MS };
+    await this.#setReadyCondition(user, reason, message);
+    return { requeueAfterMs: POLL_MS };
   }
 
   /** Whether it is news is told by the status of before. */
-  async #say(user: EtcdUser, reason: UserReason, message: string): Promise<void> {
-    const before = findCondition(user.status?.conditions, "Ready")?.reason;
-    const written = await this.#write(user, userStatus(user, { reason, message }, this.#world.clock.unixMs()));
-    if (before === reason) return;
+  async #setReadyCondition(user: EtcdUser, reason: UserReason, message: string): Promise<void> {
+    const previousReason = findCondition(user.status?.conditions, "Ready")?.reason;
+    const written = await this.#write(user, userStatus(user, { reason, message }, this.#dependencies.clock.unixMs()));
+    if (previousReason === reason) return;
     if (reason === "UserReady") this.#emit(written, reason, message);
     if (REFUSALS.has(reason)) this.#emit(written, "UserRefused", message);
   }
 
   #write(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
-    return writeStatus(this.#world, userKind, user, status, this.#world.informers.users);
+    return writeStatus(this.#dependencies, userKind, user, status, this.#dependencies.informers.users);
   }
 
-  #wasSeen(user: EtcdUser, cluster: EtcdCluster): boolean {
-    const nowMs = this.#world.clock.monotonicMs();
-    return isLatched(user, cluster) && this.#seen.of(user.metadata.uid, nowMs) === stateOf(this.#world, user, cluster);
+  #wasVerified(user: EtcdUser, cluster: EtcdCluster): boolean {
+    const nowMs = this.#dependencies.clock.monotonicMs();
+    return (
+      isUserRecorded(user, cluster) &&
+      this.#verified.get(user.metadata.uid, nowMs) === verificationKey(this.#dependencies, user, cluster)
+    );
   }
 
-  #see(user: EtcdUser, cluster: EtcdCluster): void {
+  #markVerified(user: EtcdUser, cluster: EtcdCluster): void {
     const { uid } = user.metadata;
-    if (!this.#wasSeen(user, cluster))
-      this.#seen.note(uid, stateOf(this.#world, user, cluster), this.#world.clock.monotonicMs());
+    if (!this.#wasVerified(user, cluster))
+      this.#verified.set(
+        uid,
+        verificationKey(this.#dependencies, user, cluster),
+        this.#dependencies.clock.monotonicMs(),
+      );
   }
 
   #emit(regarding: EtcdUser, reason: EventReason, note: string): void {
     const { type } = EVENT_REASONS[reason];
-    this.#world.events.emit({ regarding, type, reason, action: "MakeUser", note });
+    this.#dependencies.events.emit({ regarding, type, reason, action: "MakeUser", note });
   }
 }
 
-function readyText(user: EtcdUser, { metadata, spec, status }: EtcdCluster): string {
+function readyMessage(user: EtcdUser, { metadata, spec, status }: EtcdCluster): string {
   const text = `user ${userName(user)} matches the spec`;
   if (status?.auth?.enabled === true) return text;
   return spec.auth?.enabled
@@ -199,16 +207,16 @@ function readyText(user: EtcdUser, { metadata, spec, status }: EtcdCluster): str
 }
 
 /** Failures that pass by themselves. */
-const UNAVAILABLE: ReadonlySet<EtcdFailureKind> = new Set(["Unreachable", "NoQuorum", "TimedOut", "NotLeader"]);
+const TRANSIENT_FAILURES: ReadonlySet<EtcdFailureKind> = new Set(["Unreachable", "NoQuorum", "TimedOut", "NotLeader"]);
 
 /** What somebody else has done, by what undoes it. */
-function wordsOf(changes: readonly AccountChange[]): string {
+function describeDrift(changes: readonly AccountChange[]): string {
   // All of it is made anew then.
   if (changes.some(({ kind }) => kind === "DeleteRole")) return "its role had been revoked";
-  return [...new Set(changes.map(({ kind }) => WORDS[kind]))].join(", ");
+  return [...new Set(changes.map(({ kind }) => DRIFT_DESCRIPTIONS[kind]))].join(", ");
 }
 
-const WORDS = {
+const DRIFT_DESCRIPTIONS = {
   AddRole: "its role had been deleted",
   Grant: "a permission was missing",
   Revoke: "it had an extra permission",
@@ -220,6 +228,10 @@ const WORDS = {
 } as const;
 
 /** Another spec or password is another user, and after a restore in place the cluster has other ones. */
-function stateOf(world: ControllerWorld, user: EtcdUser, { metadata: { uid }, status }: EtcdCluster): string {
-  return [user.metadata.generation, uid, status?.clusterID, passwordOf(world, user)].join(" ");
+function verificationKey(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+  { metadata: { uid }, status }: EtcdCluster,
+): string {
+  return [user.metadata.generation, uid, status?.clusterID, storedPassword(dependencies, user)].join(" ");
 }

@@ -8,59 +8,59 @@ import type { AccountChange, UserAccount } from "../../types/user-account.ts";
 import { userName, userRole } from "../../types/user-names.ts";
 import { clusterClients } from "../cluster/cluster-clients.ts";
 import { clusterObjects, observedPod } from "../cluster/cluster-objects.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { clientEndpoint } from "../cluster/observe/probe-members.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
 
 /** Reads an EtcdUser's account, which is its user and its role, from etcd. */
-export async function lookAtAccount(
-  world: ControllerWorld,
+export async function observeAccount(
+  dependencies: ControllerDependencies,
   user: EtcdUser,
   cluster: EtcdCluster,
-): Promise<UserAccount | { readonly trouble: string }> {
-  const result = await withCluster(world, cluster, (client) => readAccount(client, namesOf(user)));
-  return result.ok ? result.value : { trouble: result.failure.message };
+): Promise<UserAccount | { readonly problem: string }> {
+  const result = await withCluster(dependencies, cluster, (client) => readAccount(client, accountNames(user)));
+  return result.ok ? result.value : { problem: result.failure.message };
 }
 
 /** Applies changes to that user and role in etcd. */
 export function changeUser(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   user: EtcdUser,
   cluster: EtcdCluster,
   changes: readonly AccountChange[],
 ): Promise<EtcdResult<void>> {
-  if (!world.isLeader()) throw new StepError("this operator has lost the leader lease");
-  return withCluster(world, cluster, (client) => changeAccount(client, namesOf(user), changes));
+  if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
+  return withCluster(dependencies, cluster, (client) => changeAccount(client, accountNames(user), changes));
 }
 
 /** Makes the password in etcd be that one. */
 export function setPassword(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   user: EtcdUser,
   cluster: EtcdCluster,
   password: string,
 ): Promise<EtcdResult<void>> {
-  if (!world.isLeader()) throw new StepError("this operator has lost the leader lease");
+  if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
   // etcd would take it, and let everybody in.
   if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
-  return withCluster(world, cluster, (client) => ensurePassword(client, userName(user), password));
+  return withCluster(dependencies, cluster, (client) => ensurePassword(client, userName(user), password));
 }
 
-function namesOf(user: EtcdUser): AccountNames {
+function accountNames(user: EtcdUser): AccountNames {
   return { user: userName(user), role: userRole(user.metadata.name), hasPassword: user.spec.login === "Password" };
 }
 
 /** Those that are ready are asked first. */
 async function withCluster<T>(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  ask: (client: ReturnType<MemberClients["of"]>) => Promise<EtcdResult<T>>,
+  request: (client: ReturnType<MemberClients["of"]>) => Promise<EtcdResult<T>>,
 ): Promise<EtcdResult<T>> {
-  const { statefulSet, pods } = clusterObjects(world.informers, cluster);
+  const { statefulSet, pods } = clusterObjects(dependencies.informers, cluster);
   const endpoints = pods
     .map(({ ordinal, pod }) => ({ pod, isReady: observedPod(ordinal, pod, cluster, statefulSet).ready }))
     .toSorted((a, b) => Number(b.isReady) - Number(a.isReady))
     .flatMap(({ pod }) => clientEndpoint(pod) ?? []);
   if (endpoints.length === 0) return failed("Unreachable", "the cluster has no pod with an IP address");
-  return ask(clusterClients(world, cluster).of(...endpoints));
+  return request(clusterClients(dependencies, cluster).of(...endpoints));
 }

@@ -8,14 +8,14 @@ import { BY_ACCOUNT, BY_CLUSTER_OF_USER } from "./user-indexes.ts";
  * cluster or another EtcdUser with the same etcd user name does.
  */
 export function feedUserQueue({ users, clusters, secrets }: Informers, queue: Pick<WorkQueue, "add">): void {
-  const usersOf = (index: string, value: string): void => {
+  const enqueueUsers = (index: string, value: string): void => {
     for (const user of users.byIndex(index, value)) queue.add(keyOf(user));
   };
   users.onChange((key) => queue.add(key));
-  users.onIndexChange(BY_ACCOUNT, (account) => usersOf(BY_ACCOUNT, account));
+  users.onIndexChange(BY_ACCOUNT, (account) => enqueueUsers(BY_ACCOUNT, account));
   secrets.onChange((key) => {
     if (users.get(key)) queue.add(key);
   });
   // Its status tells of new certificates, too.
-  clusters.onChange((key) => usersOf(BY_CLUSTER_OF_USER, key));
+  clusters.onChange((key) => enqueueUsers(BY_CLUSTER_OF_USER, key));
 }

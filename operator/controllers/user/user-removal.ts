@@ -7,42 +7,47 @@ import { userDeletionStep, type UserDeletionStep } from "../../plan/user/user-de
 import { userStatus } from "../../plan/user/user-status.ts";
 import type { EtcdUser } from "../../types/etcd-user.ts";
 import { FINALIZERS } from "../../types/names.ts";
-import type { ControllerWorld } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-world.ts";
 import { isOwnerless } from "../own-object.ts";
 import { writeStatus } from "../write-status.ts";
-import { changeUser, lookAtAccount } from "./user-account.ts";
-import { clusterOf } from "./user-observation.ts";
+import { changeUser, observeAccount } from "./user-account.ts";
+import { findUserCluster } from "./user-observation.ts";
 
 /** A cluster that sleeps, or has no quorum, is asked again. */
-const LOOK_AGAIN_MS = 15_000;
+const RETRY_MS = 15_000;
 
 /**
  * Reconciles an EtcdUser that is being deleted: deletes its user and role in etcd, then removes the finalizer.
  * Kubernetes garbage-collects the Secret afterwards.
  */
-export async function removeUser(world: ControllerWorld, user: EtcdUser): Promise<WorkResult | undefined> {
-  const { client, informers, clock } = world;
+export async function removeUser(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+): Promise<WorkResult | undefined> {
+  const { client, informers, clock } = dependencies;
   if (!user.metadata.finalizers?.includes(FINALIZERS.user)) return undefined;
-  const cluster = clusterOf(world, user);
-  let step: UserDeletionStep = (await isOrphaning(world, user)) ? { kind: "Release" } : userDeletionStep(user, cluster);
-  if (step.kind === "Look" && cluster)
-    step = userDeletionStep(user, cluster, await lookAtAccount(world, user, cluster));
+  const cluster = findUserCluster(dependencies, user);
+  let step: UserDeletionStep = (await isOrphaning(dependencies, user))
+    ? { kind: "Release" }
+    : userDeletionStep(user, cluster);
+  if (step.kind === "Observe" && cluster)
+    step = userDeletionStep(user, cluster, await observeAccount(dependencies, user, cluster));
   if (step.kind === "Change" && cluster) {
-    const changed = await changeUser(world, user, cluster, step.changes);
+    const changed = await changeUser(dependencies, user, cluster, step.changes);
     await failpoint("after-delete-user");
     step = changed.ok ? { kind: "Release" } : { kind: "Wait", message: changed.failure.message };
   }
   if (step.kind === "Wait") {
     const status = userStatus(user, { reason: "Deleting", message: step.message }, clock.unixMs());
-    await writeStatus(world, userKind, user, status, informers.users);
-    return { requeueAfterMs: LOOK_AGAIN_MS };
+    await writeStatus(dependencies, userKind, user, status, informers.users);
+    return { requeueAfterMs: RETRY_MS };
   }
-  await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isWanted: false }, informers.users);
+  await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isDesired: false }, informers.users);
   return undefined;
 }
 
 /** With `--cascade=orphan` the Secret stays, so the user has to stay too. Kubernetes may have removed its finalizer already. */
-async function isOrphaning({ client }: ControllerWorld, { metadata, spec }: EtcdUser): Promise<boolean> {
+async function isOrphaning({ client }: ControllerDependencies, { metadata, spec }: EtcdUser): Promise<boolean> {
   const { name, namespace, finalizers = [] } = metadata;
   if (finalizers.includes(FINALIZERS.orphan)) return true;
   const secret = await client.find(secretKind, { namespace, name });

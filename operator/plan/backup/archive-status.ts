@@ -3,18 +3,18 @@ import { findCondition, isTrue, timestamp, type ConditionUpdate } from "../../ty
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
-import { clipped } from "./status-message.ts";
-import type { JobTrouble } from "./job-outcome.ts";
+import { truncateMessage } from "./status-message.ts";
+import type { JobProblem } from "./job-outcome.ts";
 
 /** A cause that keeps returning leads to at most one extra backup in this time. */
-const EXTRA_BACKUP_EVERY_MS = 900_000;
+const EXTRA_BACKUP_INTERVAL_MS = 900_000;
 /** The archiver has seen a backup this long after its completion. */
-const BACKUP_SEEN_MS = 15_000;
+const BACKUP_DISCOVERY_MS = 15_000;
 /** A time that is this much later than a backup's completion means at least the backup's revision. */
-const BACKUP_MARKED_MS = 10_000;
+const BACKUP_TIME_MARGIN_MS = 10_000;
 
 /** What the archiver has reported, or why there is no report. */
-export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: JobTrouble };
+export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: JobProblem };
 
 type Archiving = ConditionUpdate<"Archiving">;
 
@@ -22,7 +22,7 @@ type Archiving = ConditionUpdate<"Archiving">;
 export function archiveObstacle(
   { schedule, obstacle }: ObservedSchedule,
   cluster: EtcdCluster | undefined,
-): JobTrouble | undefined {
+): JobProblem | undefined {
   if (schedule.spec.suspend) return { reason: "Suspended", message: "spec.suspend is true" };
   if (obstacle || !cluster) return obstacle;
   const { metadata, status } = cluster;
@@ -43,19 +43,23 @@ export function archiveStatus(
   archiver: ObservedArchiver,
 ): { readonly archive: ArchiveStatus; readonly condition: Archiving } {
   const { nowMs, schedule } = observed;
-  const { lagSeconds: _lag, ...before } = schedule.status?.archive ?? {};
+  const { lagSeconds: _lag, ...previousArchive } = schedule.status?.archive ?? {};
   if ("trouble" in archiver) {
-    const earlier = findCondition(schedule.status?.conditions, "Archiving");
-    const sinceMs = earlier?.status === "False" ? Date.parse(earlier.lastTransitionTime) : nowMs;
+    const previousCondition = findCondition(schedule.status?.conditions, "Archiving");
+    const sinceMs = previousCondition?.status === "False" ? Date.parse(previousCondition.lastTransitionTime) : nowMs;
     const isExpected = ["Suspended", "Hibernated", "ClusterNotFound"].includes(archiver.trouble.reason);
     const archive = isExpected
-      ? afterRetention(before, observed)
-      : { ...before, lagSeconds: coarse((nowMs - sinceMs) / 1000) };
+      ? trimToRetention(previousArchive, observed)
+      : { ...previousArchive, lagSeconds: roundLag((nowMs - sinceMs) / 1000) };
     return { archive, condition: notArchiving(archiver.trouble) };
   }
   const reported = archiver.state.archive;
-  const archive = { ...carriedOver(before, reported), ...reported, lagSeconds: coarse(reported.lagSeconds ?? 0) };
-  return { archive, condition: conditionOf(observed, archiver.state) };
+  const archive = {
+    ...preservedFields(previousArchive, reported),
+    ...reported,
+    lagSeconds: roundLag(reported.lagSeconds ?? 0),
+  };
+  return { archive, condition: archivingCondition(observed, archiver.state) };
 }
 
 /** Why the schedule takes a backup out of turn now. Undefined if it takes none. */
@@ -66,7 +70,7 @@ export function extraBackupCause(observed: ObservedSchedule, archiver: ObservedA
 
 /** Whether the archive has no window only because the archiver has not seen a new backup yet. */
 export function isWindowImminent({ backups, nowMs }: ObservedSchedule, archiver: ObservedArchiver): boolean {
-  const isNew = backups.some(({ status }) => nowMs - Date.parse(status?.verifiedAt ?? "") < BACKUP_SEEN_MS);
+  const isNew = backups.some(({ status }) => nowMs - Date.parse(status?.verifiedAt ?? "") < BACKUP_DISCOVERY_MS);
   return isNew && "state" in archiver && archiver.state.archive.revision === undefined;
 }
 
@@ -74,14 +78,16 @@ function extraBackupDueMs({ backups }: ObservedSchedule, { backupCause, archive 
   const times = backups
     .filter(({ status }) => (status?.clusterID ?? archive.clusterID) === archive.clusterID)
     .flatMap(({ metadata: { annotations, creationTimestamp = "" }, status }) => [
-      Date.parse(status?.verifiedAt ?? "") + BACKUP_SEEN_MS,
-      annotations?.[ANNOTATIONS.takenFor] === backupCause ? Date.parse(creationTimestamp) + EXTRA_BACKUP_EVERY_MS : 0,
+      Date.parse(status?.verifiedAt ?? "") + BACKUP_DISCOVERY_MS,
+      annotations?.[ANNOTATIONS.takenFor] === backupCause
+        ? Date.parse(creationTimestamp) + EXTRA_BACKUP_INTERVAL_MS
+        : 0,
     ]);
   return Math.max(0, ...times.filter((ms) => !Number.isNaN(ms)));
 }
 
 /** The retention goes on without an archiver, so the last known window starts at the oldest backup that is left in it. */
-function afterRetention(archive: ArchiveStatus, { backups }: ObservedSchedule): ArchiveStatus {
+function trimToRetention(archive: ArchiveStatus, { backups }: ObservedSchedule): ArchiveStatus {
   const { recoverableFrom = "", time = "", revision = 0, untimed: _untimed, ...rest } = archive;
   const completedMs = backups
     .filter(
@@ -92,12 +98,12 @@ function afterRetention(archive: ArchiveStatus, { backups }: ObservedSchedule): 
   if (completedMs.length === 0) return rest;
   const oldestMs = Math.min(...completedMs);
   if (oldestMs <= Date.parse(recoverableFrom)) return archive;
-  const fromMs = oldestMs + BACKUP_MARKED_MS;
+  const fromMs = oldestMs + BACKUP_TIME_MARGIN_MS;
   return fromMs <= Date.parse(time) ? { ...archive, recoverableFrom: timestamp(fromMs) } : { ...rest, revision };
 }
 
 /** What the archiver does not know: a gap that has expired, and the end of the previous cluster's archive. */
-function carriedOver(
+function preservedFields(
   { clusterID, revision, lastGap, previous }: ArchiveStatus,
   reported: ArchiveStatus,
 ): ArchiveStatus {
@@ -106,28 +112,29 @@ function carriedOver(
   return { ...(lastGap !== undefined && { lastGap }), ...(previous && { previous }) };
 }
 
-function conditionOf(observed: ObservedSchedule, state: ArchiverState): Archiving {
+function archivingCondition(observed: ObservedSchedule, state: ArchiverState): Archiving {
   const { archive, problem, backupCause, isInterrupted = false } = state;
   const { recoverableFrom, revision, untimed = [], skippedBackups } = archive;
   if (problem) return notArchiving(problem);
-  const need = backupCause === undefined ? undefined : `${backupCause}: ${backupText(observed, state)}`;
-  if (need !== undefined && (isInterrupted || revision === undefined)) {
+  const backupMessage =
+    backupCause === undefined ? undefined : `${backupCause}: ${awaitedBackupMessage(observed, state)}`;
+  if (backupMessage !== undefined && (isInterrupted || revision === undefined)) {
     const end = revision === undefined ? "" : `nothing after revision ${String(revision)} can be restored; `;
-    return notArchiving({ reason: "WaitingForBackup", message: `${end}${need}` });
+    return notArchiving({ reason: "WaitingForBackup", message: `${end}${backupMessage}` });
   }
   if (isInterrupted || recoverableFrom === undefined)
     return notArchiving({ reason: "Starting", message: "the archiver is storing the first segments after a backup" });
   const exception = untimed.length === 0 ? "" : ", except the times in status.archive.untimed";
   const parts = [
     `the archive can restore any moment from ${recoverableFrom}${exception}`,
-    ...(need === undefined ? [] : [need]),
+    ...(backupMessage === undefined ? [] : [backupMessage]),
     ...(skippedBackups === undefined ? [] : ["some backups cannot be read, and the archiver's log names them"]),
   ];
   return { type: "Archiving", status: "True", reason: "Archiving", message: parts.join("; ") };
 }
 
 /** What the wait for a backup depends on. */
-function backupText(observed: ObservedSchedule, state: ArchiverState): string {
+function awaitedBackupMessage(observed: ObservedSchedule, state: ArchiverState): string {
   const { active, backups, nowMs } = observed;
   const running = backups.find(({ metadata }) => metadata.name === active[0]);
   if (running) return `waiting for EtcdBackup ${running.metadata.name} (${running.status?.message ?? "it is new"})`;
@@ -135,11 +142,11 @@ function backupText(observed: ObservedSchedule, state: ArchiverState): string {
   return `the schedule takes one ${dueMs > nowMs ? `at ${timestamp(dueMs)}` : "now"}`;
 }
 
-function notArchiving({ reason, message }: JobTrouble): Archiving {
-  return { type: "Archiving", status: "False", reason, message: clipped(message) };
+function notArchiving({ reason, message }: JobProblem): Archiving {
+  return { type: "Archiving", status: "False", reason, message: truncateMessage(message) };
 }
 
 /** Each write of the status causes another reconcile, so the lag changes only every ten seconds. */
-function coarse(seconds: number): number {
+function roundLag(seconds: number): number {
   return Math.floor(seconds / 10) * 10;
 }

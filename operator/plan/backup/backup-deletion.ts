@@ -15,7 +15,7 @@ const STORE_GONE_LIMIT_MS = 60_000;
 /** How long to wait after a Job that has failed, until another one tries. */
 const RETRY_MS = 60_000;
 /** How often to look whether the time is over. */
-const LOOK_MS = 30_000;
+const POLL_MS = 30_000;
 
 /** What a decision about the deletion of a backup rests on. */
 export interface DeletionObservation {
@@ -26,7 +26,7 @@ export interface DeletionObservation {
   readonly isOrphaning?: boolean;
   readonly upload: JobOutcome;
   /** Whether a pod of the upload may still write. */
-  readonly uploads: boolean;
+  readonly isUploading: boolean;
   readonly deletion: JobOutcome;
 }
 
@@ -53,25 +53,25 @@ export function deletionStep(observation: DeletionObservation): DeletionStep {
   if (sharesSnapshot(backup))
     return { kind: "Release", leftBehind: "this is a copy, and the original may still need it" };
   if (!ownsKey(backup, backup.status.key)) return { kind: "Release", leftBehind: "it belongs to another EtcdBackup" };
-  const step = towardsDeletion(observation, backup.status.key);
-  const limitMs = limitOf(observation);
+  const step = nextCleanupStep(observation, backup.status.key);
+  const limitMs = deletionTimeoutMs(observation);
   const isLate = nowMs - Date.parse(deletionTimestamp) >= limitMs;
   if (!isLate || step.kind === "Release") return step;
-  const why = step.kind === "Wait" ? step.message : "the deletion timed out";
-  return { kind: "Release", leftBehind: why };
+  const cause = step.kind === "Wait" ? step.message : "the deletion timed out";
+  return { kind: "Release", leftBehind: cause };
 }
 
-function limitOf({ backup, hasStore, deletion }: DeletionObservation): number {
+function deletionTimeoutMs({ backup, hasStore, deletion }: DeletionObservation): number {
   if (!hasStore && deletion.kind === "Missing") return STORE_GONE_LIMIT_MS;
   return backup.status?.sha256 === undefined ? UNSTORED_LIMIT_MS : STORED_LIMIT_MS;
 }
 
-function towardsDeletion(
-  { nowMs, backup, hasStore, upload, uploads, deletion }: DeletionObservation,
+function nextCleanupStep(
+  { nowMs, backup, hasStore, upload, isUploading, deletion }: DeletionObservation,
   key: string,
 ): DeletionStep {
-  if (upload.kind === "Terminating" || (upload.kind === "Missing" && uploads))
-    return { kind: "Wait", message: "stopping the upload", retryMs: LOOK_MS };
+  if (upload.kind === "Terminating" || (upload.kind === "Missing" && isUploading))
+    return { kind: "Wait", message: "stopping the upload", retryMs: POLL_MS };
   if (upload.kind !== "Missing") return { kind: "DeleteJob", purpose: "upload" };
   switch (deletion.kind) {
     case "Succeeded":
@@ -79,13 +79,13 @@ function towardsDeletion(
     case "Missing": {
       if (hasStore) return { kind: "CreateJob", key };
       const message = `cannot delete the snapshot: EtcdBackupStore ${backup.spec.storeRef.name} no longer exists`;
-      return { kind: "Wait", message, retryMs: LOOK_MS };
+      return { kind: "Wait", message, retryMs: POLL_MS };
     }
     case "Terminating":
-      return { kind: "Wait", message: "removing the Job that failed to delete the snapshot", retryMs: LOOK_MS };
+      return { kind: "Wait", message: "removing the Job that failed to delete the snapshot", retryMs: POLL_MS };
     case "Running": {
-      const message = deletion.trouble?.message ?? "a Job is deleting the snapshot";
-      return { kind: "Wait", message, retryMs: LOOK_MS };
+      const message = deletion.problem?.message ?? "a Job is deleting the snapshot";
+      return { kind: "Wait", message, retryMs: POLL_MS };
     }
     case "Failed":
       if (nowMs - deletion.endedMs >= RETRY_MS) return { kind: "DeleteJob", purpose: "delete" };

@@ -9,7 +9,7 @@ import type { EtcdClusterStatus } from "../../types/etcd-cluster-status.ts";
 export type LastBackup = NonNullable<EtcdClusterStatus["lastBackup"]>;
 
 /** What is known of a cluster's backups. */
-export interface BackupsOfCluster {
+export interface ClusterBackups {
   /** Backups of an earlier cluster of that name are not this one's. */
   readonly clusterUid: string;
   /** All that name the cluster, in whatever state. */
@@ -30,19 +30,19 @@ export interface BackupReadiness {
  * backup that cannot reach its store also counts as a failure. The condition says nothing about the health of the
  * cluster, which serves without backups.
  */
-export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: BackupsOfCluster): BackupReadiness {
+export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: ClusterBackups): BackupReadiness {
   // A backup from the archive is new by its date and old by its data, and fails if its target is wrong.
-  const own = backups.filter(
+  const ownBackups = backups.filter(
     ({ spec, status }) =>
       !spec.fromArchive && (spec.external ? EXTERNAL_FOLDER : (status?.clusterUID ?? clusterUid)) === clusterUid,
   );
-  const success = newest(own.flatMap(successOf));
-  const failure = newest(own.flatMap(failureOf));
-  const last = laterOf(success?.lastBackup, lastBackup);
+  const success = newest(ownBackups.flatMap(asSuccess));
+  const failure = newest(ownBackups.flatMap(asFailure));
+  const last = laterBackup(success?.lastBackup, lastBackup);
   if (failure && !(last && Date.parse(last.time) > failure.atMs)) {
     return { condition: notReady(failure.reason, failure.message), lastBackup: last };
   }
-  if (!last) return { condition: notReady("NoBackupYet", nothingYet(schedules)), lastBackup: undefined };
+  if (!last) return { condition: notReady("NoBackupYet", noBackupMessage(schedules)), lastBackup: undefined };
   const message = `${last.name} holds revision ${String(last.revision)} and completed at ${last.time}`;
   return { condition: { type: "BackupReady", status: "True", reason: "BackupSucceeded", message }, lastBackup: last };
 }
@@ -51,24 +51,26 @@ function notReady(reason: ClusterReason, message: string): BackupReadiness["cond
   return { type: "BackupReady", status: "False", reason, message };
 }
 
-function nothingYet(schedules: readonly EtcdBackupSchedule[]): string {
-  const none = "no backup has been taken yet";
-  const ill = schedules.find(({ status }) => findCondition(status?.conditions, "Ready")?.status === "False");
-  if (ill) {
-    const { message = "" } = findCondition(ill.status?.conditions, "Ready") ?? {};
-    return `${none}; EtcdBackupSchedule ${ill.metadata.name}: ${message}`;
+function noBackupMessage(schedules: readonly EtcdBackupSchedule[]): string {
+  const prefix = "no backup has been taken yet";
+  const unreadySchedule = schedules.find(
+    ({ status }) => findCondition(status?.conditions, "Ready")?.status === "False",
+  );
+  if (unreadySchedule) {
+    const { message = "" } = findCondition(unreadySchedule.status?.conditions, "Ready") ?? {};
+    return `${prefix}; EtcdBackupSchedule ${unreadySchedule.metadata.name}: ${message}`;
   }
   const [next] = schedules
     .flatMap(({ metadata: { name }, status }) =>
       status?.nextScheduleTime === undefined ? [] : [{ name, time: status.nextScheduleTime }],
     )
     .toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
-  if (next) return `${none}; EtcdBackupSchedule ${next.name} takes the first one at ${next.time}`;
-  return `${none}: create an EtcdBackupSchedule or an EtcdBackup`;
+  if (next) return `${prefix}; EtcdBackupSchedule ${next.name} takes the first one at ${next.time}`;
+  return `${prefix}: create an EtcdBackupSchedule or an EtcdBackup`;
 }
 
 /** The backup of a volume is none: its member may have stopped long before. */
-function successOf({
+function asSuccess({
   metadata: { name },
   spec,
   status,
@@ -85,21 +87,23 @@ interface Failure {
   readonly message: string;
 }
 
-function failureOf({ metadata: { name }, status }: EtcdBackup): readonly Failure[] {
+function asFailure({ metadata: { name }, status }: EtcdBackup): readonly Failure[] {
   const failed = findCondition(status?.conditions, "Failed");
   if (!failed) return [];
   const { reason, message, lastTransitionTime } = failed;
   if (status?.phase === "Failed" && failed.status === "True")
-    return [{ atMs: Date.parse(lastTransitionTime), reason: reasonOf(reason), message: `${name} failed: ${message}` }];
-  if (status?.phase !== "Running" || reasonOf(reason) === "BackupFailed") return [];
-  return [{ atMs: Infinity, reason: reasonOf(reason), message: `${name} is being retried: ${message}` }];
+    return [
+      { atMs: Date.parse(lastTransitionTime), reason: toClusterReason(reason), message: `${name} failed: ${message}` },
+    ];
+  if (status?.phase !== "Running" || toClusterReason(reason) === "BackupFailed") return [];
+  return [{ atMs: Infinity, reason: toClusterReason(reason), message: `${name} is being retried: ${message}` }];
 }
 
-function reasonOf(reason: string): ClusterReason {
+function toClusterReason(reason: string): ClusterReason {
   return reason === "StoreUnreachable" || reason === "StoreRefused" ? reason : "BackupFailed";
 }
 
-function laterOf(left: LastBackup | undefined, right: LastBackup | undefined): LastBackup | undefined {
+function laterBackup(left: LastBackup | undefined, right: LastBackup | undefined): LastBackup | undefined {
   if (!left || !right) return left ?? right;
   return Date.parse(right.time) > Date.parse(left.time) ? right : left;
 }

@@ -1,8 +1,8 @@
-import { placeOfSnapshotKey } from "../../types/backup-layout.ts";
+import { parseSnapshotKey } from "../../types/backup-layout.ts";
 import type { Condition } from "../../types/condition.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
-import { outcomeOf } from "./ended-backup.ts";
+import { backupOutcome } from "./ended-backup.ts";
 
 /**
  * The status of a finished EtcdBackup, stored in an annotation so that a copy of the object can be recognized. Tools
@@ -19,17 +19,17 @@ interface BackupRecord {
 /** The annotation that a backup still needs; undefined if it has not finished, or has the annotation already. */
 export function missingRecord(backup: EtcdBackup): string | undefined {
   const { status } = backup;
-  if (!status || outcomeOf(backup) === undefined) return undefined;
+  if (!status || backupOutcome(backup) === undefined) return undefined;
   const recorded = recordedStatus(backup);
   if (recorded && recorded.phase === status.phase && recorded.sha256 === status.sha256) return undefined;
-  return JSON.stringify({ of: identityOf(backup), uid: backup.metadata.uid, status } satisfies BackupRecord);
+  return JSON.stringify({ of: backupIdentity(backup), uid: backup.metadata.uid, status } satisfies BackupRecord);
 }
 
 /** The status of the finished backup that this object is a copy of; undefined if it is none. */
 export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined {
   const { annotations, generation: observedGeneration = 0 } = backup.metadata;
-  const { of, status } = parsed(annotations?.[ANNOTATIONS.snapshot]);
-  if (of !== identityOf(backup) || !status || outcomeOf({ ...backup, status }) === undefined) return undefined;
+  const { of, status } = parseRecord(annotations?.[ANNOTATIONS.snapshot]);
+  if (of !== backupIdentity(backup) || !status || backupOutcome({ ...backup, status }) === undefined) return undefined;
   const conditions: readonly Condition[] = Array.isArray(status.conditions) ? status.conditions : [];
   const unchecked = "the original EtcdBackup verified the snapshot; this copy has not checked that it still exists";
   const isStored = status.phase !== "Failed";
@@ -37,9 +37,9 @@ export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined
     ...status,
     ...(isStored && { message: `revision ${String(status.revision)} was stored as ${status.uri ?? ""}: ${unchecked}` }),
     observedGeneration,
-    conditions: conditions.map((each) => ({
-      ...each,
-      ...(isStored && each.type === "Verified" && { reason: "VerifiedByOriginal", message: unchecked }),
+    conditions: conditions.map((condition) => ({
+      ...condition,
+      ...(isStored && condition.type === "Verified" && { reason: "VerifiedByOriginal", message: unchecked }),
       observedGeneration,
     })),
   };
@@ -48,23 +48,23 @@ export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined
 /** Whether it is a copy that no user has given the snapshot. The original may still exist in another Kubernetes. */
 export function sharesSnapshot(backup: EtcdBackup): boolean {
   const { annotations, uid } = backup.metadata;
-  const record = parsed(annotations?.[ANNOTATIONS.snapshot]);
-  return record.of === identityOf(backup) && record.uid !== uid && annotations?.[ANNOTATIONS.ownsSnapshot] !== uid;
+  const record = parseRecord(annotations?.[ANNOTATIONS.snapshot]);
+  return record.of === backupIdentity(backup) && record.uid !== uid && annotations?.[ANNOTATIONS.ownsSnapshot] !== uid;
 }
 
 /** Whether the key is one that this backup would write. A copy in another namespace must not delete the original's snapshot. */
 export function ownsKey({ metadata, spec }: EtcdBackup, key: string): boolean {
-  const place = placeOfSnapshotKey(key);
+  const place = parseSnapshotKey(key);
   return (
     place?.namespace === metadata.namespace && place.cluster === spec.clusterRef.name && place.backup === metadata.name
   );
 }
 
-function identityOf({ metadata, spec }: EtcdBackup): string {
+function backupIdentity({ metadata, spec }: EtcdBackup): string {
   return [metadata.name, spec.clusterRef.name, spec.storeRef.name].join("/");
 }
 
-function parsed(text: string | undefined): Partial<BackupRecord> {
+function parseRecord(text: string | undefined): Partial<BackupRecord> {
   if (text === undefined) return {};
   try {
     return (JSON.parse(text) as Partial<BackupRecord> | null) ?? {};

@@ -1,7 +1,7 @@
 import { timestamp } from "../../types/condition.ts";
 
 /** What a schedule's status remembers of its times. */
-export interface ScheduleMemory {
+export interface ScheduleCursorState {
   readonly nowMs: number;
   readonly createdMs: number;
   /** Whether the status was written at all, and whether since the last change of the spec. */
@@ -14,7 +14,7 @@ export interface ScheduleMemory {
  * From when on the times of a schedule are to be dealt with (that moment is not among them). A schedule that was suspended
  * or could not be read begins anew; so does a changed one, but for what was due before anybody saw the change.
  */
-export function lookFromMs({ nowMs, createdMs, seen, nextMs }: ScheduleMemory): number {
+export function scheduleCursorMs({ nowMs, createdMs, seen, nextMs }: ScheduleCursorState): number {
   if (seen === "Never") return createdMs;
   if (nextMs === undefined) return nowMs;
   return seen === "Current" ? nextMs - 1 : Math.min(nextMs - 1, nowMs);
@@ -49,21 +49,21 @@ export interface ScheduleDecision {
  */
 export function scheduleDecision(observation: ScheduleObservation): ScheduleDecision {
   const { dueMs, begunMs } = observation;
-  const begun = new Set(begunMs);
-  const open = dueMs.filter((time) => !begun.has(time));
-  const latest = open.at(-1);
+  const started = new Set(begunMs);
+  const pending = dueMs.filter((time) => !started.has(time));
+  const latest = pending.at(-1);
   if (latest === undefined) return { beginMs: undefined, skips: [] };
-  const isPast = begunMs.some((time) => time > latest);
-  const missed = isPast ? open : open.slice(0, -1);
+  const isSuperseded = begunMs.some((time) => time > latest);
+  const missed = isSuperseded ? pending : pending.slice(0, -1);
   const skips =
     missed.length === 0 ? [] : [skip(missed, "the scheduled time was missed, and a later backup replaces it")];
-  if (isPast) return { beginMs: undefined, skips };
-  const hindrance = hindranceOf(observation, latest);
-  if (hindrance === undefined) return { beginMs: latest, skips };
-  return { beginMs: undefined, skips: [...skips, skip([latest], hindrance)] };
+  if (isSuperseded) return { beginMs: undefined, skips };
+  const cause = skipCause(observation, latest);
+  if (cause === undefined) return { beginMs: latest, skips };
+  return { beginMs: undefined, skips: [...skips, skip([latest], cause)] };
 }
 
-function hindranceOf(
+function skipCause(
   { nowMs, active, startingDeadlineMs = Infinity, obstacle }: ScheduleObservation,
   timeMs: number,
 ): string | undefined {
@@ -75,12 +75,12 @@ function hindranceOf(
   return obstacle;
 }
 
-function skip(times: readonly number[], why: string): ScheduleDecision["skips"][number] {
+function skip(times: readonly number[], cause: string): ScheduleDecision["skips"][number] {
   const [first = 0] = times;
   const last = times.at(-1) ?? first;
-  const which =
+  const summary =
     times.length === 1
       ? `skipped the backup due at ${timestamp(first)}`
       : `skipped ${String(times.length)} backups due from ${timestamp(first)} to ${timestamp(last)}`;
-  return { count: times.length, note: `${which}: ${why}` };
+  return { count: times.length, note: `${summary}: ${cause}` };
 }

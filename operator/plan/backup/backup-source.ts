@@ -35,13 +35,13 @@ export const ARCHIVE_SOURCE: BackupSource = {
  * Chooses the members to take a snapshot from: healthy followers, the most up-to-date one first, and then the leader. A
  * member that the backup names (`wish`) need not be healthy, because it may be the only one left.
  */
-export function backupSource(name: string, cluster: EtcdCluster | undefined, wish?: string): BackupSource {
+export function backupSource(name: string, cluster: EtcdCluster | undefined, requestedMember?: string): BackupSource {
   if (!cluster) return unavailable("ClusterNotFound", `EtcdCluster ${name} does not exist in this namespace`);
   const { status } = cluster;
   if (cluster.spec.replicas === 0 && isTrue(status?.conditions, "Hibernated"))
     return unavailable("Hibernated", `EtcdCluster ${name} is hibernated`);
   if (status?.clusterID === undefined) return unavailable("NotFounded", `EtcdCluster ${name} is not bootstrapped yet`);
-  if (wish !== undefined) return survivor(cluster, status, wish);
+  if (requestedMember !== undefined) return singleMemberSource(cluster, status, requestedMember);
   const quorum = findCondition(status.conditions, "QuorumHealthy");
   if (quorum?.status !== "True")
     return unavailable(
@@ -71,20 +71,34 @@ export function backupSource(name: string, cluster: EtcdCluster | undefined, wis
   };
 }
 
-function survivor({ metadata }: EtcdCluster, status: EtcdClusterStatus, wish: string): BackupSource {
+function singleMemberSource(
+  { metadata }: EtcdCluster,
+  status: EtcdClusterStatus,
+  requestedMember: string,
+): BackupSource {
   const { clusterID, members = [] } = status;
-  const ordinal = ordinalOfPod(metadata.name, wish);
-  const member = members.find(({ name }) => name === wish);
+  const ordinal = ordinalOfPod(metadata.name, requestedMember);
+  const member = members.find(({ name }) => name === requestedMember);
   if (clusterID === undefined || ordinal === undefined || !member) {
     const names = members.map(({ name }) => name).join(", ");
-    return unavailable("NoSuchMember", `EtcdCluster ${metadata.name} has no pod ${wish}: its pods are ${names}`);
+    return unavailable(
+      "NoSuchMember",
+      `EtcdCluster ${metadata.name} has no pod ${requestedMember}: its pods are ${names}`,
+    );
   }
   if (member.phase !== "Running") {
-    const why = member.message ?? `its phase is ${member.phase}`;
-    return unavailable("NoHealthyMember", `${wish} cannot provide a snapshot yet: ${why}`);
+    const cause = member.message ?? `its phase is ${member.phase}`;
+    return unavailable("NoHealthyMember", `${requestedMember} cannot provide a snapshot yet: ${cause}`);
   }
   const endpoints = [memberClientUrl(metadata, ordinal, hasTls(status))];
-  return { kind: "Ready", clusterUid: metadata.uid, clusterId: clusterID, member: wish, endpoints, isAlone: true };
+  return {
+    kind: "Ready",
+    clusterUid: metadata.uid,
+    clusterId: clusterID,
+    member: requestedMember,
+    endpoints,
+    isAlone: true,
+  };
 }
 
 /** Whether all members take clients with TLS: then the Job is one of them. */

@@ -3,7 +3,7 @@ import { findCondition, setCondition, timestamp, type Condition, type ConditionU
 import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
 import { START_DELAYS } from "./job-outcome.ts";
-import { clipped, waitingSince } from "./status-message.ts";
+import { truncateMessage, waitingSince } from "./status-message.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
 
@@ -19,21 +19,26 @@ export function pendingStatus(
   { reason, message }: { readonly reason: string; readonly message: string },
   nowMs: number,
 ): EtcdBackupStatus {
-  const said = waitingSince(backup.status?.message, message, nowMs);
-  return withConditions(backup, { phase: "Pending", message: said }, unfinished(backup, reason, said), nowMs);
+  const waitMessage = waitingSince(backup.status?.message, message, nowMs);
+  return withConditions(
+    backup,
+    { phase: "Pending", message: waitMessage },
+    unfinishedConditions(backup, reason, waitMessage),
+    nowMs,
+  );
 }
 
 /** A backup whose Job is about to be made: what it will write is known before it can write. */
-export function latchedStatus(
+export function startingStatus(
   backup: EtcdBackup,
-  latch: Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>,
+  target: Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>,
   nowMs: number,
 ): EtcdBackupStatus {
-  const message = `creating a Job to take a snapshot from ${latch.member}`;
+  const message = `creating a Job to take a snapshot from ${target.member}`;
   return withConditions(
     backup,
-    { ...latch, phase: "Pending", message },
-    unfinished(backup, "Starting", message),
+    { ...target, phase: "Pending", message },
+    unfinishedConditions(backup, "Starting", message),
     nowMs,
   );
 }
@@ -42,18 +47,18 @@ export function latchedStatus(
 export function runningStatus(
   backup: EtcdBackup,
   job: string,
-  trouble: { readonly reason: string; readonly message: string } | undefined,
+  problem: { readonly reason: string; readonly message: string } | undefined,
   nowMs: number,
 ): EtcdBackupStatus {
   const startedAt = backup.status?.startedAt ?? timestamp(nowMs);
-  const works = `the Job ${job} has been running since ${startedAt}`;
-  const state = START_DELAYS.has(trouble?.reason ?? "")
+  const runningMessage = `the Job ${job} has been running since ${startedAt}`;
+  const state = START_DELAYS.has(problem?.reason ?? "")
     ? `the Job ${job} is waiting for a pod`
-    : `${works}; retrying after a failed attempt`;
-  const message = clipped(trouble ? `${state}: ${trouble.message}` : works);
-  const updates = unfinished(backup, "Running", message).map((update) =>
-    update.type === "Failed" && trouble && update.reason !== JOB_LOST
-      ? { ...update, reason: trouble.reason, message: clipped(trouble.message) }
+    : `${runningMessage}; retrying after a failed attempt`;
+  const message = truncateMessage(problem ? `${state}: ${problem.message}` : runningMessage);
+  const updates = unfinishedConditions(backup, "Running", message).map((update) =>
+    update.type === "Failed" && problem && update.reason !== JOB_LOST
+      ? { ...update, reason: problem.reason, message: truncateMessage(problem.message) }
       : update,
   );
   return withConditions(backup, { phase: "Running", startedAt, message }, updates, nowMs);
@@ -62,16 +67,21 @@ export function runningStatus(
 /** A backup whose Job was lost: it goes back to where its Job is made, once. */
 export function lostStatus(backup: EtcdBackup, message: string, nowMs: number): EtcdBackupStatus {
   const lost: Update = { type: "Failed", status: "False", reason: JOB_LOST, message };
-  return withConditions(backup, { phase: "Pending", message }, [...unfinished(backup, JOB_LOST, message), lost], nowMs);
+  return withConditions(
+    backup,
+    { phase: "Pending", message },
+    [...unfinishedConditions(backup, JOB_LOST, message), lost],
+    nowMs,
+  );
 }
 
 /** A backup that will not be. */
 export function failedStatus(
   backup: EtcdBackup,
-  { reason, message: why }: { readonly reason: string; readonly message: string },
+  { reason, message: fullMessage }: { readonly reason: string; readonly message: string },
   nowMs: number,
 ): EtcdBackupStatus {
-  const message = clipped(why);
+  const message = truncateMessage(fullMessage);
   const updates: readonly Update[] = [
     { type: "Complete", status: "False", reason: "BackupFailed", message },
     { type: "Failed", status: "True", reason, message },
@@ -83,16 +93,16 @@ export function failedStatus(
 /** A backup that is stored; its Job has read it back before it said so. */
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
   const { revision, sizeBytes, uri, logTrouble, note, sourceRevision } = result;
-  const lack = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
+  const warning = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
   const stored = `revision ${String(revision)} (${String(sizeBytes)} bytes) is stored as ${uri}`;
   const updates: readonly Update[] = [
     { type: "Complete", status: "True", reason: "BackupCompleted", message: stored },
     { type: "Failed", status: "False", reason: "NotFailed", message: stored },
     { type: "Verified", status: "True", reason: "BackupVerified", message: "the snapshot was read back and is intact" },
   ];
-  const part: EtcdBackupStatus = {
+  const fields: EtcdBackupStatus = {
     phase: "Verified",
-    ...(!backup.spec.fromArchive && { member: memberOf(backup, result.endpoint) }),
+    ...(!backup.spec.fromArchive && { member: endpointMember(backup, result.endpoint) }),
     clusterID: result.clusterID,
     clusterUID: result.clusterUID,
     revision,
@@ -109,13 +119,16 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
     startedAt: wholeSeconds(result.startedAt),
     completedAt: wholeSeconds(result.completedAt),
     verifiedAt: wholeSeconds(result.verifiedAt),
-    message: `${stored}; it was read back and is intact${lack}${note === undefined ? "" : `. ${note}`}`,
+    message: `${stored}; it was read back and is intact${warning}${note === undefined ? "" : `. ${note}`}`,
   };
-  return withConditions(backup, part, updates, nowMs);
+  return withConditions(backup, fields, updates, nowMs);
 }
 
 /** The pod behind a client URL; the URL itself if it is none of the cluster's. */
-function memberOf({ metadata: { namespace }, spec: { clusterRef, member } }: EtcdBackup, endpoint: string): string {
+function endpointMember(
+  { metadata: { namespace }, spec: { clusterRef, member } }: EtcdBackup,
+  endpoint: string,
+): string {
   const ordinal = ordinalOfPeerUrl({ name: clusterRef.name, namespace }, endpoint);
   return ordinal === undefined ? (member ?? endpoint) : podName(clusterRef.name, ordinal);
 }
@@ -124,7 +137,7 @@ function wholeSeconds(time: string): string {
   return timestamp(Date.parse(time));
 }
 
-function unfinished({ status }: EtcdBackup, reason: string, message: string): readonly Update[] {
+function unfinishedConditions({ status }: EtcdBackup, reason: string, message: string): readonly Update[] {
   const isLost = findCondition(status?.conditions, "Failed")?.reason === JOB_LOST;
   const failed = isLost
     ? { reason: JOB_LOST, message: "the backup Job was lost once and was re-created" }
@@ -138,13 +151,13 @@ function unfinished({ status }: EtcdBackup, reason: string, message: string): re
 
 function withConditions(
   { metadata: { generation = 0 }, status }: EtcdBackup,
-  part: EtcdBackupStatus,
+  fields: EtcdBackupStatus,
   updates: readonly Update[],
   nowMs: number,
 ): EtcdBackupStatus {
   const conditions = updates.reduce<readonly Condition[]>(
-    (known, update) => setCondition(known, update, generation, nowMs),
+    (current, update) => setCondition(current, update, generation, nowMs),
     status?.conditions ?? [],
   );
-  return { ...status, ...part, observedGeneration: generation, conditions };
+  return { ...status, ...fields, observedGeneration: generation, conditions };
 }

@@ -3,13 +3,13 @@ import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import { backupJobName } from "../../types/names.ts";
 import { recordedStatus } from "./backup-record.ts";
-import type { JobOutcome, JobTrouble } from "./job-outcome.ts";
+import type { JobOutcome, JobProblem } from "./job-outcome.ts";
 import type { BackupSource } from "./backup-source.ts";
 import { JOB_LOST, type StoredBackup } from "./backup-status.ts";
 
 /** The Job of a backup that went well is kept so long for whoever wants to read its log, one that failed longer. */
-const VERIFIED_JOB_KEPT_MS = 3_600_000;
-const FAILED_JOB_KEPT_MS = 24 * 3_600_000;
+const VERIFIED_JOB_TTL_MS = 3_600_000;
+const FAILED_JOB_TTL_MS = 24 * 3_600_000;
 
 /** What a decision about a backup rests on. */
 export interface BackupObservation {
@@ -25,9 +25,9 @@ export interface BackupObservation {
 /** The next action for an EtcdBackup. Every step is safe to repeat, even after a crash at any point. */
 export type BackupStep =
   /** It cannot begin yet. */
-  | ({ readonly kind: "Wait" } & JobTrouble)
+  | ({ readonly kind: "Wait" } & JobProblem)
   /** Write down where the snapshot will be, before anything can write there. */
-  | { readonly kind: "Latch"; readonly latch: BackupLatch }
+  | { readonly kind: "RecordTarget"; readonly target: SnapshotTarget }
   | {
       readonly kind: "CreateJob";
       readonly key: string;
@@ -37,18 +37,18 @@ export type BackupStep =
       readonly isAlone: boolean;
       readonly claim?: string;
     }
-  | { readonly kind: "Follow"; readonly trouble?: JobTrouble }
+  | { readonly kind: "Follow"; readonly problem?: JobProblem }
   /** The Job succeeded and nobody can read any more what it came to: another one says it again. */
   | { readonly kind: "DeleteJob" }
   | { readonly kind: "Repeat"; readonly message: string }
   /** It is a copy of a finished backup, and gets that one's status. */
   | { readonly kind: "Recognize"; readonly status: EtcdBackupStatus }
   | { readonly kind: "Record"; readonly result: StoredBackup }
-  | ({ readonly kind: "Fail" } & JobTrouble)
+  | ({ readonly kind: "Fail" } & JobProblem)
   | { readonly kind: "None"; readonly retryMs?: number };
 
 /** What is known of a snapshot before it exists. */
-export type BackupLatch = Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>;
+export type SnapshotTarget = Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>;
 
 /**
  * Chooses the next step for an EtcdBackup that is not being deleted, from its status and the state of its upload Job.
@@ -59,7 +59,7 @@ export function backupStep(observation: BackupObservation): BackupStep {
     case "Completed":
     case "Verified":
     case "Failed":
-      return ended(observation);
+      return cleanUpJob(observation);
     case "Running":
     case "Pending":
     case undefined:
@@ -70,15 +70,15 @@ export function backupStep(observation: BackupObservation): BackupStep {
   if (failure) return { kind: "Fail", ...failure };
   switch (upload.kind) {
     case "Missing":
-      return backup.status?.phase === "Running" ? lost(observation) : begin(observation);
+      return backup.status?.phase === "Running" ? handleLostJob(observation) : startBackup(observation);
     case "Terminating":
       return { kind: "None" };
     case "Running":
-      return { kind: "Follow", ...(upload.trouble && { trouble: upload.trouble }) };
+      return { kind: "Follow", ...(upload.problem && { problem: upload.problem }) };
     case "Succeeded": {
       const { result } = upload;
-      const isOurs = result?.ok === true && result.command === "backup-upload";
-      return isOurs ? { kind: "Record", result } : { kind: "DeleteJob" };
+      const isUploadResult = result?.ok === true && result.command === "backup-upload";
+      return isUploadResult ? { kind: "Record", result } : { kind: "DeleteJob" };
     }
     case "Failed":
       return { kind: "Fail", reason: upload.reason, message: upload.message };
@@ -86,14 +86,14 @@ export function backupStep(observation: BackupObservation): BackupStep {
 }
 
 /** A volume is not waited for: the Job would come between a member and its claim at some later time. */
-function volumeFailure({ source, upload, isStoreOnVolume }: BackupObservation): JobTrouble | undefined {
+function volumeFailure({ source, upload, isStoreOnVolume }: BackupObservation): JobProblem | undefined {
   if (upload.kind === "Succeeded") return undefined;
   if (source.kind === "Unavailable") return { reason: source.reason, message: source.message };
   const isStuck = upload.kind === "Failed" && (upload.reason === "Unschedulable" || upload.reason === "JobNotStarted");
   return isStuck && isStoreOnVolume !== true ? { reason: "VolumeUnreachable", message: upload.message } : undefined;
 }
 
-function begin({ backup, source, hasStore }: BackupObservation): BackupStep {
+function startBackup({ backup, source, hasStore }: BackupObservation): BackupStep {
   const { name, namespace } = backup.metadata;
   const { clusterRef, storeRef } = backup.spec;
   if (!hasStore) {
@@ -108,16 +108,16 @@ function begin({ backup, source, hasStore }: BackupObservation): BackupStep {
   const { status } = backup;
   // A cluster that was made anew under the old name is another one.
   if (status?.key !== key || status.clusterUID !== clusterUid) {
-    return { kind: "Latch", latch: { key, clusterUID: clusterUid, clusterID: clusterId, member } };
+    return { kind: "RecordTarget", target: { key, clusterUID: clusterUid, clusterID: clusterId, member } };
   }
   return { kind: "CreateJob", key, clusterUid, clusterId, endpoints, isAlone, ...(claim !== undefined && { claim }) };
 }
 
 /** A Job may be repeated without harm: what the first one has stored is found and told again. */
-function lost({ backup }: BackupObservation): BackupStep {
-  const isSecond = findCondition(backup.status?.conditions, "Failed")?.reason === JOB_LOST;
-  const message = `${jobOf(backup)} was deleted before its result could be read`;
-  if (!isSecond) return { kind: "Repeat", message: `${message}: re-creating it` };
+function handleLostJob({ backup }: BackupObservation): BackupStep {
+  const isSecondLoss = findCondition(backup.status?.conditions, "Failed")?.reason === JOB_LOST;
+  const message = `${describeJob(backup)} was deleted before its result could be read`;
+  if (!isSecondLoss) return { kind: "Repeat", message: `${message}: re-creating it` };
   return {
     kind: "Fail",
     reason: JOB_LOST,
@@ -126,7 +126,7 @@ function lost({ backup }: BackupObservation): BackupStep {
 }
 
 /** What is left to do for a backup that has ended: a Job that still tries is stopped, an old one is cleared away. */
-function ended({ backup, upload, nowMs }: BackupObservation): BackupStep {
+function cleanUpJob({ backup, upload, nowMs }: BackupObservation): BackupStep {
   const { phase, completedAt, conditions } = backup.status ?? {};
   if (upload.kind === "Missing" || upload.kind === "Terminating") return { kind: "None" };
   // A claim cannot go while there is a pod that has had it.
@@ -135,11 +135,11 @@ function ended({ backup, upload, nowMs }: BackupObservation): BackupStep {
   if ("isHeldBySidecar" in upload) return { kind: "DeleteJob" };
   const failedAt = findCondition(conditions, "Failed")?.lastTransitionTime;
   const isFailed = phase === "Failed";
-  const keptMs = isFailed ? FAILED_JOB_KEPT_MS : VERIFIED_JOB_KEPT_MS;
-  const leftMs = Date.parse((isFailed ? failedAt : completedAt) ?? "") + keptMs - nowMs;
-  return leftMs > 0 ? { kind: "None", retryMs: leftMs } : { kind: "DeleteJob" };
+  const ttlMs = isFailed ? FAILED_JOB_TTL_MS : VERIFIED_JOB_TTL_MS;
+  const remainingMs = Date.parse((isFailed ? failedAt : completedAt) ?? "") + ttlMs - nowMs;
+  return remainingMs > 0 ? { kind: "None", retryMs: remainingMs } : { kind: "DeleteJob" };
 }
 
-function jobOf({ metadata: { name } }: EtcdBackup): string {
+function describeJob({ metadata: { name } }: EtcdBackup): string {
   return `the Job ${backupJobName(name, "upload")}`;
 }

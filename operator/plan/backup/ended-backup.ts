@@ -1,20 +1,20 @@
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { EndedBackup } from "./retention.ts";
+import type { FinishedBackup } from "./retention.ts";
 
 /** Summarizes a finished EtcdBackup for the retention rules. Undefined if it is unfinished or already being deleted. */
-export function endedBackup(backup: EtcdBackup, isInUse: boolean): EndedBackup | undefined {
-  const outcome = outcomeOf(backup);
+export function finishedBackup(backup: EtcdBackup, isInUse: boolean): FinishedBackup | undefined {
+  const outcome = backupOutcome(backup);
   const { metadata, status } = backup;
   if (outcome === undefined || metadata.deletionTimestamp !== undefined) return undefined;
   const failedAt = findCondition(status?.conditions, "Failed")?.lastTransitionTime;
-  const ended = outcome === "Failed" ? failedAt : status?.completedAt;
-  const endedMs = Date.parse(ended ?? metadata.creationTimestamp ?? "");
-  return { name: metadata.name, life: lifeOf(backup), outcome, endedMs, isInUse };
+  const finishedAt = outcome === "Failed" ? failedAt : status?.completedAt;
+  const endedMs = Date.parse(finishedAt ?? metadata.creationTimestamp ?? "");
+  return { name: metadata.name, incarnation: backupIncarnation(backup), outcome, endedMs, isInUse };
 }
 
 /** How a backup ended; undefined while it has not. */
-export function outcomeOf({ status }: EtcdBackup): EndedBackup["outcome"] | undefined {
+export function backupOutcome({ status }: EtcdBackup): FinishedBackup["outcome"] | undefined {
   switch (status?.phase) {
     case "Completed":
     case "Verified":
@@ -28,6 +28,6 @@ export function outcomeOf({ status }: EtcdBackup): EndedBackup["outcome"] | unde
 }
 
 /** A cluster's UID, and its cluster id: a restore into the same EtcdCluster begins another one, and other data. */
-function lifeOf({ status }: EtcdBackup): string {
+function backupIncarnation({ status }: EtcdBackup): string {
   return `${status?.clusterUID ?? ""}/${status?.clusterID ?? ""}`;
 }

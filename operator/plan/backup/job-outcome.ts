@@ -1,7 +1,7 @@
 import type { JobResult } from "../../types/job-result.ts";
 
 /** What is the matter with a Job, as the reason and the message of a condition. */
-export interface JobTrouble {
+export interface JobProblem {
   readonly reason: string;
   readonly message: string;
 }
@@ -15,14 +15,14 @@ export interface JobTrouble {
  */
 export type JobOutcome =
   | { readonly kind: "Missing" | "Terminating" }
-  | { readonly kind: "Running"; readonly trouble?: JobTrouble; readonly isRetrying?: true }
+  | { readonly kind: "Running"; readonly problem?: JobProblem; readonly isRetrying?: true }
   | { readonly kind: "Succeeded"; readonly result: JobResult | undefined; readonly isHeldBySidecar?: true }
   | ({
       readonly kind: "Failed";
       readonly endedMs: number;
       readonly isOver: boolean;
       readonly isHeldBySidecar?: true;
-    } & JobTrouble);
+    } & JobProblem);
 
 /** The reasons of trouble that only delays a pod's start. */
 export const START_DELAYS: ReadonlySet<string> = new Set([

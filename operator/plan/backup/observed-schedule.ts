@@ -2,12 +2,12 @@ import { durationMs } from "../../types/duration.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import { scheduleDecision, type ScheduleDecision } from "./backup-schedule.ts";
-import { nextExpiryMs, type EndedBackup } from "./retention.ts";
+import { nextExpiryMs, type FinishedBackup } from "./retention.ts";
 
 /** Timers do not reach far: a schedule that is due in a month is looked at meanwhile. */
-const LOOK_AGAIN_MS = 3_600_000;
+const MAX_REQUEUE_MS = 3_600_000;
 /** A time comes a moment before it has passed. */
-const AFTER_MS = 5;
+const TIMER_MARGIN_MS = 5;
 
 /** The times of a schedule around now, or why there are none. */
 export type ScheduleTimes =
@@ -25,7 +25,7 @@ export interface ObservedSchedule {
   readonly begunMs: readonly number[];
   /** Backups that have not ended, oldest first. */
   readonly active: readonly string[];
-  readonly ended: readonly EndedBackup[];
+  readonly ended: readonly FinishedBackup[];
   readonly backups: readonly EtcdBackup[];
   readonly obstacle: { readonly reason: string; readonly message: string } | undefined;
 }
@@ -52,18 +52,18 @@ export function decideSchedule({
 }
 
 /** How long until something is due for a schedule again. */
-export function untilNextLookMs({ nowMs, schedule, times, ended }: ObservedSchedule): number {
-  const retention = retentionOf(schedule);
-  const moments = [
-    nowMs + LOOK_AGAIN_MS,
+export function scheduleRequeueDelayMs({ nowMs, schedule, times, ended }: ObservedSchedule): number {
+  const retention = retentionPolicy(schedule);
+  const deadlines = [
+    nowMs + MAX_REQUEUE_MS,
     ...(times?.kind === "Times" ? [times.nextMs] : []),
     ...(retention ? [nextExpiryMs(ended, retention, nowMs) ?? Infinity] : []),
   ];
-  return Math.min(...moments) - nowMs + AFTER_MS;
+  return Math.min(...deadlines) - nowMs + TIMER_MARGIN_MS;
 }
 
 /** The bounds of a schedule's retention; undefined: everything is kept. */
-export function retentionOf({ spec }: EtcdBackupSchedule): { keepLast?: number; maxAgeMs?: number } | undefined {
+export function retentionPolicy({ spec }: EtcdBackupSchedule): { keepLast?: number; maxAgeMs?: number } | undefined {
   if (!spec.retention) return undefined;
   const { keepLast, maxAge } = spec.retention;
   const maxAgeMs = maxAge === undefined ? undefined : durationMs(maxAge);

@@ -2,9 +2,9 @@ import { findCondition, timestamp, type ConditionUpdate } from "../../types/cond
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import type { LastRehearsal, RehearsalStatus } from "../../types/rehearsal-schema.ts";
-import type { JobOutcome, JobTrouble } from "./job-outcome.ts";
+import type { JobOutcome, JobProblem } from "./job-outcome.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
-import { clipped } from "./status-message.ts";
+import { truncateMessage } from "./status-message.ts";
 
 const TYPE = "Restorable";
 /** A rehearsal that did not pass is repeated after this time, whatever the schedule says. */
@@ -80,24 +80,24 @@ function hasPassed({ status }: EtcdBackupSchedule): boolean {
 export function pendingReport(
   { metadata, status }: EtcdBackupSchedule,
   nextMs: number,
-  trouble?: JobTrouble,
+  problem?: JobProblem,
 ): RehearsalReport {
-  const earlier = findCondition(status?.conditions, TYPE);
+  const previous = findCondition(status?.conditions, TYPE);
   const { rehearsal = {}, lastRehearsal, observedGeneration } = status ?? {};
-  const isRescheduled = observedGeneration !== metadata.generation && earlier?.status === "True";
+  const isRescheduled = observedGeneration !== metadata.generation && previous?.status === "True";
   const fields = {
     rehearsal: isRescheduled ? { ...rehearsal, nextTime: timestamp(nextMs) } : rehearsal,
     lastRehearsal,
   };
   // A known failure stays until a rehearsal passes.
-  const isKept = earlier && (earlier.status === "False" || (!trouble && rehearsal.jobUID !== undefined));
-  if (isKept)
+  const keepsCondition = previous && (previous.status === "False" || (!problem && rehearsal.jobUID !== undefined));
+  if (keepsCondition)
     return {
       ...fields,
-      condition: { type: TYPE, status: earlier.status, reason: earlier.reason, message: earlier.message },
+      condition: { type: TYPE, status: previous.status, reason: previous.reason, message: previous.message },
     };
-  const { reason, message } = trouble ?? { reason: "Rehearsing", message: "the first rehearsal is running" };
-  return { ...fields, condition: { type: TYPE, status: "Unknown", reason, message: clipped(message) } };
+  const { reason, message } = problem ?? { reason: "Rehearsing", message: "the first rehearsal is running" };
+  return { ...fields, condition: { type: TYPE, status: "Unknown", reason, message: truncateMessage(message) } };
 }
 
 /** The report about a rehearsal's Job. */
@@ -108,8 +108,8 @@ export function jobReport(
 ): RehearsalReport {
   const { outcome, backup, uid: jobUID } = job;
   if (outcome.kind !== "Succeeded" && outcome.kind !== "Failed") {
-    const trouble = outcome.kind === "Running" ? outcome.trouble : undefined;
-    return pendingReport(schedule, nextMs, trouble && !NOT_RESTORABLE.has(trouble.reason) ? trouble : undefined);
+    const problem = outcome.kind === "Running" ? outcome.problem : undefined;
+    return pendingReport(schedule, nextMs, problem && !NOT_RESTORABLE.has(problem.reason) ? problem : undefined);
   }
   const result = outcome.kind === "Succeeded" && outcome.result?.ok ? outcome.result : undefined;
   if (result?.command === "rehearse") {
@@ -127,19 +127,19 @@ export function jobReport(
       condition: { type: TYPE, status: "True", reason: "Rehearsed", message },
     };
   }
-  const trouble =
+  const problem =
     outcome.kind === "Failed"
       ? outcome
       : { reason: "ResultLost", message: "its pod was deleted before the operator read the result" };
   const rehearsal = { nextTime: timestamp(Math.min(nextMs, nowMs + RETRY_MS)), backup, jobUID };
-  return { ...failureReport(schedule, nextMs, backup, trouble), rehearsal };
+  return { ...failureReport(schedule, nextMs, backup, problem), rehearsal };
 }
 
 function failureReport(
   schedule: EtcdBackupSchedule,
   nextMs: number,
   backup: string,
-  { reason, message }: JobTrouble,
+  { reason, message }: JobProblem,
 ): RehearsalReport {
   if (!NOT_RESTORABLE.has(reason)) {
     const cause = message.includes("unknown command")
@@ -149,6 +149,6 @@ function failureReport(
   }
   const remedy = REMEDIES[reason];
   const subject = reason === "ArchiveBroken" ? "the revision in status.archive" : backup;
-  const text = `${clipped(`${subject} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;
+  const text = `${truncateMessage(`${subject} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;
   return { ...pendingReport(schedule, nextMs), condition: { type: TYPE, status: "False", reason, message: text } };
 }

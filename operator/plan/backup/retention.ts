@@ -1,11 +1,11 @@
 /** A backup of a schedule that has ended, one way or the other. */
-export interface EndedBackup {
+export interface FinishedBackup {
   readonly name: string;
   /**
    * The life of a cluster that it is of. A cluster that was deleted and made again under its old name has another one; no
    * number of its backups makes up for those from before.
    */
-  readonly life: string;
+  readonly incarnation: string;
   readonly outcome: "Verified" | "Completed" | "Failed";
   readonly endedMs: number;
   /** Whether a restore reads it at the moment. */
@@ -27,23 +27,27 @@ export interface Retention {
  * displace a restorable backup. Whatever the limits, a backup that is being restored is kept, and so is the newest
  * verified backup of each incarnation (or the newest successful one, if none is verified).
  */
-export function beyondRetention(
-  backups: readonly EndedBackup[],
+export function expiredBackups(
+  backups: readonly FinishedBackup[],
   retention: Retention,
   nowMs: number,
-): readonly EndedBackup[] {
-  return [...Map.groupBy(backups, ({ life }) => life).values()]
-    .flatMap((ofOneLife) => beyondInLife(newestFirst(ofOneLife), retention, nowMs))
+): readonly FinishedBackup[] {
+  return [...Map.groupBy(backups, ({ incarnation }) => incarnation).values()]
+    .flatMap((group) => expiredInIncarnation(newestFirst(group), retention, nowMs))
     .toSorted((a, b) => a.endedMs - b.endedMs);
 }
 
-function beyondInLife(ordered: readonly EndedBackup[], retention: Retention, nowMs: number): readonly EndedBackup[] {
-  const treasure = treasureOf(ordered);
-  const isBeyond = (backup: EndedBackup, rank: number): boolean =>
+function expiredInIncarnation(
+  ordered: readonly FinishedBackup[],
+  retention: Retention,
+  nowMs: number,
+): readonly FinishedBackup[] {
+  const protectedBackup = findProtectedBackup(ordered);
+  const exceedsLimit = (backup: FinishedBackup, rank: number): boolean =>
     rank >= (retention.keepLast ?? Infinity) || nowMs - backup.endedMs >= (retention.maxAgeMs ?? Infinity);
-  return [ordered.filter(succeeded), ordered.filter((backup) => !succeeded(backup))]
-    .flatMap((class_) => class_.filter(isBeyond))
-    .filter((backup) => backup !== treasure && !backup.isInUse && backup.isRehearsed !== true);
+  return [ordered.filter(isSuccessful), ordered.filter((backup) => !isSuccessful(backup))]
+    .flatMap((group) => group.filter(exceedsLimit))
+    .filter((backup) => backup !== protectedBackup && !backup.isInUse && backup.isRehearsed !== true);
 }
 
 /** A backup that stays although a user who counts the newest successful ones would not expect it. */
@@ -53,30 +57,30 @@ export interface RetainedBackup {
 }
 
 /** The backups that `beyondRetention` spares in addition to the successful ones within the bounds, newest first. */
-export function retainedBeyond(
-  backups: readonly EndedBackup[],
+export function retainedExceptions(
+  backups: readonly FinishedBackup[],
   retention: Retention,
   nowMs: number,
 ): readonly RetainedBackup[] {
-  const going = new Set(beyondRetention(backups, retention, nowMs));
-  const staying = newestFirst(backups).filter((backup) => !going.has(backup));
-  const successes = staying.filter(succeeded);
+  const expired = new Set(expiredBackups(backups, retention, nowMs));
+  const remaining = newestFirst(backups).filter((backup) => !expired.has(backup));
+  const successes = remaining.filter(isSuccessful);
   const { keepLast = Infinity, maxAgeMs = Infinity } = retention;
   const expected = new Set(successes.slice(0, keepLast).filter(({ endedMs }) => nowMs - endedMs < maxAgeMs));
-  const reasonFor = (backup: EndedBackup): RetainedBackup["reason"] => {
+  const reasonFor = (backup: FinishedBackup): RetainedBackup["reason"] => {
     if (backup.isInUse) return "Restoring";
-    if (!succeeded(backup)) return "Failed";
+    if (!isSuccessful(backup)) return "Failed";
     if (backup.isRehearsed === true) return "Rehearsed";
-    return backup.life === successes[0]?.life ? "LastVerified" : "EarlierData";
+    return backup.incarnation === successes[0]?.incarnation ? "LastVerified" : "EarlierData";
   };
-  return staying
+  return remaining
     .filter((backup) => !expected.has(backup))
-    .map((each) => ({ name: each.name, reason: reasonFor(each) }));
+    .map((backup) => ({ name: backup.name, reason: reasonFor(backup) }));
 }
 
 /** When the next backup grows too old, from now on; undefined if none ever does. */
 export function nextExpiryMs(
-  backups: readonly EndedBackup[],
+  backups: readonly FinishedBackup[],
   { maxAgeMs }: Retention,
   nowMs: number,
 ): number | undefined {
@@ -85,15 +89,15 @@ export function nextExpiryMs(
   return times.length === 0 ? undefined : Math.min(...times);
 }
 
-function treasureOf(ordered: readonly EndedBackup[]): EndedBackup | undefined {
-  return ordered.find(({ outcome }) => outcome === "Verified") ?? ordered.find(succeeded);
+function findProtectedBackup(ordered: readonly FinishedBackup[]): FinishedBackup | undefined {
+  return ordered.find(({ outcome }) => outcome === "Verified") ?? ordered.find(isSuccessful);
 }
 
-function succeeded({ outcome }: EndedBackup): boolean {
+function isSuccessful({ outcome }: FinishedBackup): boolean {
   return outcome !== "Failed";
 }
 
 /** Names break ties, so that every operator decides the same. */
-function newestFirst(backups: readonly EndedBackup[]): readonly EndedBackup[] {
+function newestFirst(backups: readonly FinishedBackup[]): readonly FinishedBackup[] {
   return backups.toSorted((a, b) => b.endedMs - a.endedMs || (a.name < b.name ? 1 : -1));
 }

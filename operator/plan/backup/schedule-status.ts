@@ -6,10 +6,10 @@ import {
 } from "../../types/etcd-backup-schedule.ts";
 import { archiveStatus, type ObservedArchiver } from "./archive-status.ts";
 import type { ScheduleDecision } from "./backup-schedule.ts";
-import { clipped } from "./status-message.ts";
-import { retentionOf, type ObservedSchedule } from "./observed-schedule.ts";
+import { truncateMessage } from "./status-message.ts";
+import { retentionPolicy, type ObservedSchedule } from "./observed-schedule.ts";
 import type { RehearsalReport } from "./rehearsal.ts";
-import { retainedBeyond } from "./retention.ts";
+import { retainedExceptions } from "./retention.ts";
 
 type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 
@@ -26,19 +26,19 @@ export function scheduleStatus(
   const { nowMs, schedule, times, begunMs, active, ended, backups } = observed;
   const { metadata, status } = schedule;
   const { generation = 0 } = metadata;
-  const begun = [...begunMs, ...(decision.beginMs === undefined ? [] : [decision.beginMs])];
+  const startedMs = [...begunMs, ...(decision.beginMs === undefined ? [] : [decision.beginMs])];
   const completed = backups.flatMap((backup) => backup.status?.completedAt ?? []);
-  const last = latest(status?.lastScheduleTime, begun);
-  const succeeded = latest(
+  const last = latestTimestamp(status?.lastScheduleTime, startedMs);
+  const succeeded = latestTimestamp(
     status?.lastSuccessfulTime,
     completed.map((time) => Date.parse(time)),
   );
   const skipped = (status?.skippedRuns ?? 0) + decision.skips.reduce((sum, { count }) => sum + count, 0);
   const ready = { type: "Ready" as const, ...readiness(observed, ended) };
-  const retained = retainedOf(observed);
+  const retained = retainedBackups(observed);
   const archiving = archiver && archiveStatus(observed, archiver);
   const updates = [ready, archiving?.condition, rehearsals?.condition].filter((update) => update !== undefined);
-  const kept = (status?.conditions ?? []).filter(({ type }) => updates.some((update) => update.type === type));
+  const existing = (status?.conditions ?? []).filter(({ type }) => updates.some((update) => update.type === type));
   return {
     observedGeneration: generation,
     ...(last !== undefined && { lastScheduleTime: last }),
@@ -51,24 +51,24 @@ export function scheduleStatus(
     ...(rehearsals && { rehearsal: rehearsals.rehearsal }),
     ...(rehearsals?.lastRehearsal && { lastRehearsal: rehearsals.lastRehearsal }),
     conditions: updates.reduce<readonly Condition[]>(
-      (known, update) => setCondition(known, update, generation, nowMs),
-      kept,
+      (current, update) => setCondition(current, update, generation, nowMs),
+      existing,
     ),
   };
 }
 
-function retainedOf({
+function retainedBackups({
   schedule,
   ended,
   backups,
   nowMs,
 }: ObservedSchedule): NonNullable<EtcdBackupScheduleStatus["retained"]> {
-  const retention = retentionOf(schedule);
+  const retention = retentionPolicy(schedule);
   if (!retention) return [];
   const deleting = backups
     .filter(({ metadata }) => metadata.deletionTimestamp !== undefined)
     .map(({ metadata }) => ({ name: metadata.name, reason: "Deleting" as const }));
-  return [...retainedBeyond(ended, retention, nowMs), ...deleting].slice(0, RETAINED_MAX);
+  return [...retainedExceptions(ended, retention, nowMs), ...deleting].slice(0, RETAINED_MAX);
 }
 
 function readiness({ times, obstacle, backups }: ObservedSchedule, ended: ObservedSchedule["ended"]): Ready {
@@ -84,8 +84,8 @@ function readiness({ times, obstacle, backups }: ObservedSchedule, ended: Observ
   const last = ended.toSorted((a, b) => b.endedMs - a.endedMs)[0];
   if (last?.outcome !== "Failed") return { status: "True", reason: "Scheduled", message: next };
   const failed = backups.find(({ metadata }) => metadata.name === last.name);
-  const why = findCondition(failed?.status?.conditions, "Failed")?.message ?? "";
-  return notReady("LastBackupFailed", `${next}; ${clipped(`${last.name} failed: ${why}`)}`);
+  const cause = findCondition(failed?.status?.conditions, "Failed")?.message ?? "";
+  return notReady("LastBackupFailed", `${next}; ${truncateMessage(`${last.name} failed: ${cause}`)}`);
 }
 
 function notReady(reason: string, message: string): Ready {
@@ -93,7 +93,7 @@ function notReady(reason: string, message: string): Ready {
 }
 
 /** The latest of moments, as text; what was known before counts, too. */
-function latest(known: string | undefined, times: readonly number[]): string | undefined {
-  const all = known === undefined ? times : [Date.parse(known), ...times];
+function latestTimestamp(previous: string | undefined, times: readonly number[]): string | undefined {
+  const all = previous === undefined ? times : [Date.parse(previous), ...times];
   return all.length === 0 ? undefined : timestamp(Math.max(...all));
 }

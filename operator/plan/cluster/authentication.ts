@@ -6,10 +6,10 @@ import type { Observation } from "./observation.ts";
  * Disables authentication when `spec.auth` asks for it. This rule runs before the rollout, because the next member to
  * restart may accept clients that have no certificate.
  */
-export function authenticationOff({ cluster: { auth }, latched }: Observation): Decision | undefined {
-  if (auth?.wanted !== false || auth.isOn !== true) return undefined;
+export function planDisableAuth({ cluster: { auth }, recorded }: Observation): Decision | undefined {
+  if (auth?.desired !== false || auth.isOn !== true) return undefined;
   const message = "disabling authentication, because spec.auth.enabled is false";
-  const { operation } = latched;
+  const { operation } = recorded;
   return { step: { kind: "DisableAuth" }, reason: "ChangingAuthentication", message, ...(operation && { operation }) };
 }
 
@@ -17,13 +17,13 @@ export function authenticationOff({ cluster: { auth }, latched }: Observation): 
  * Enables authentication when `spec.auth` asks for it, or reports what prevents that. This rule runs last: from then on
  * the operator needs a client certificate to manage the members, so every member must already accept one.
  */
-export function authenticationOn({ cluster: { auth, tls } }: Observation): Decision | undefined {
+export function planEnableAuth({ cluster: { auth, tls } }: Observation): Decision | undefined {
   if (auth?.isOn === true && auth.keepsTls) {
     const message =
       "TLS stays enabled, because authentication is enabled and the operator needs a certificate to log in: set spec.auth.enabled to false, or spec.tls.mode to Optional";
     return wait("TlsNeeded", message, RETRY_MS.person);
   }
-  if (auth?.wanted !== true || auth.isOn === true) return undefined;
+  if (auth?.desired !== true || auth.isOn === true) return undefined;
   if (auth.isOn === undefined)
     return wait(
       "ChangingAuthentication",

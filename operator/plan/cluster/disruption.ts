@@ -16,22 +16,22 @@ import { majority } from "./quorum.ts";
 export function readyPodsToKeep(
   pods: readonly Pod[],
   members: readonly Member[],
-  wanted: number,
+  desired: number,
   isRenewing = false,
 ): number {
   const voting = members.filter(({ isLearner }) => !isLearner);
-  const isVoters = (ordinal: number | undefined): boolean => voting.some((voter) => voter.ordinal === ordinal);
-  const joins = members.some(({ isLearner, ordinal, id }) => {
+  const hasVoter = (ordinal: number | undefined): boolean => voting.some((voter) => voter.ordinal === ordinal);
+  const isJoining = members.some(({ isLearner, ordinal, id }) => {
     const process = pods.find((pod) => pod.ordinal === ordinal)?.process;
     const isUp = process?.kind === "Running" && process.memberId === id && process.healthy;
     // A successor takes over a vote that is there already.
-    return isLearner && isUp && !isVoters(ordinal);
+    return isLearner && isUp && !hasVoter(ordinal);
   });
-  const others = pods.filter(({ ready, ordinal }) => ready && !isVoters(ordinal));
-  const leaves = pods.some(({ ready, ordinal }) => ready && wanted > 0 && ordinal >= wanted && isVoters(ordinal));
-  const size = voting.length + (joins ? 1 : 0);
-  const kept = Math.max(votersToKeep(size), leaves ? votersToKeep(size - 1) + 1 : 0) + others.length;
-  return isRenewing ? Math.max(kept, votersToKeep(Math.min(wanted, size + 1))) : kept;
+  const readyNonVoters = pods.filter(({ ready, ordinal }) => ready && !hasVoter(ordinal));
+  const isLeaving = pods.some(({ ready, ordinal }) => ready && desired > 0 && ordinal >= desired && hasVoter(ordinal));
+  const size = voting.length + (isJoining ? 1 : 0);
+  const minAvailable = Math.max(votersToKeep(size), isLeaving ? votersToKeep(size - 1) + 1 : 0) + readyNonVoters.length;
+  return isRenewing ? Math.max(minAvailable, votersToKeep(Math.min(desired, size + 1))) : minAvailable;
 }
 
 /** Of so many voters. */

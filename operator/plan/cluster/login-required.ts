@@ -1,16 +1,16 @@
-import { RETRY_MS, act, operation, wait } from "./make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
-import { complaint } from "./member-pod.ts";
+import { unhealthyPodMessage } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
 import { survivesRestart } from "./lifecycle/restart-outdated.ts";
 import { blockRestart } from "./lifecycle/template-fit.ts";
 
 /** What the operator cannot do, and what a person can. */
-const WITHOUT_LOGIN =
+const LOGIN_REQUIRED_MESSAGE =
   "authentication is enabled and the operator cannot log in, so it cannot add, remove, replace or restart members or take backups: set spec.tls.mode to Optional so that it can log in with a certificate, or run etcdctl --user root auth disable";
 
 /** The pods that serve, as far as anybody can see who has not logged in. */
-export function servingBehindLogin({ pods }: Observation): readonly string[] {
+export function healthyPodsRequiringLogin({ pods }: Observation): readonly string[] {
   return pods.flatMap(({ name, process }) => (process.kind === "LoginRequired" && process.healthy ? [name] : []));
 }
 
@@ -20,15 +20,15 @@ export function servingBehindLogin({ pods }: Observation): readonly string[] {
 export function restartForLogin(observation: Observation): Decision | undefined {
   const { cluster, statefulSet, pods } = observation;
   if (cluster.tls.isAhead !== true || !statefulSet?.templateObserved) return undefined;
-  const doServe = pods.every(({ ready, terminating, process }) => {
+  const areAllServing = pods.every(({ ready, terminating, process }) => {
     return ready && !terminating && (process.kind === "LoginRequired" || process.kind === "Running") && process.healthy;
   });
-  if (!doServe || servingBehindLogin(observation).length === 0) return undefined;
-  const pod = pods.find((each) => !each.upToDate && survivesRestart(observation, each));
+  if (!areAllServing || healthyPodsRequiringLogin(observation).length === 0) return undefined;
+  const pod = pods.find((candidate) => !candidate.upToDate && survivesRestart(observation, candidate));
   if (!pod) return undefined;
   if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
   const message = `restarting ${pod.name} with TLS: authentication is enabled, and the operator needs a certificate to log in`;
-  const rolling = { ...operation(observation, "Rollout", pod.name), podUid: pod.uid };
+  const rolling = { ...operationFor(observation, "Rollout", pod.name), podUid: pod.uid };
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }
 
@@ -37,9 +37,12 @@ export function restartForLogin(observation: Observation): Decision | undefined 
  * has a quorum, even though the operator cannot read its member list.
  */
 export function loginRequired(observation: Observation): Decision | undefined {
-  const serving = servingBehindLogin(observation);
+  const serving = healthyPodsRequiringLogin(observation);
   if (serving.length === 0) return undefined;
   const others = observation.pods.filter(({ name }) => !serving.includes(name));
-  const message = [WITHOUT_LOGIN, ...others.map(({ ordinal }) => complaint(observation, ordinal))].join("; ");
-  return wait("LoginRequired", message, RETRY_MS.person, observation.latched.operation);
+  const message = [
+    LOGIN_REQUIRED_MESSAGE,
+    ...others.map(({ ordinal }) => unhealthyPodMessage(observation, ordinal)),
+  ].join("; ");
+  return wait("LoginRequired", message, RETRY_MS.person, observation.recorded.operation);
 }

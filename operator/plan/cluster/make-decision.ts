@@ -36,13 +36,13 @@ export function wait(reason: ClusterReason, message: string, retryMs: number, in
  * Returns the operation in progress if it has this type and target, and a new operation otherwise. To add details, such
  * as the joining member, the caller spreads the result.
  */
-export function operation(
-  { nowMs, latched }: Observation,
+export function operationFor(
+  { nowMs, recorded }: Observation,
   type: Operation["type"],
   target: string,
   phase: Operation["phase"] = "Wait",
 ): Operation {
-  const inFlight = latched.operation;
+  const inFlight = recorded.operation;
   if (inFlight?.type === type && inFlight.target === target) return inFlight;
   return { type, phase, target, startedMs: nowMs, attempt: 1 };
 }

@@ -2,7 +2,7 @@ import type { HexId } from "../../types/hex-id.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
-import { sourceComplaint } from "./takeover/source-members.ts";
+import { sourceMemberProblem } from "./takeover/source-members.ts";
 
 /**
  * Finds the pod with this ordinal. The functions in this file relate the observed members to their pods and claims, and
@@ -34,8 +34,8 @@ export function isProbedExternal(member: Member): boolean {
 }
 
 /** Describes why a member is unhealthy, whether or not it is a pod of this cluster. */
-export function memberComplaint(observation: Observation, member: Member): string | undefined {
-  return member.ordinal === undefined ? sourceComplaint(member) : complaint(observation, member.ordinal);
+export function unhealthyMemberMessage(observation: Observation, member: Member): string | undefined {
+  return member.ordinal === undefined ? sourceMemberProblem(member) : unhealthyPodMessage(observation, member.ordinal);
 }
 
 /** Whether the member runs, in its pod and as itself, and does its part. */
@@ -55,40 +55,40 @@ export function hasFreshVolume({ process }: Pod): boolean {
 }
 
 /** The member whose data are in the pod's volume, as far as its process says. */
-export function dataOf({ process }: Pod): HexId | undefined {
+export function volumeMemberId({ process }: Pod): HexId | undefined {
   if (process.kind === "Unreachable") return undefined;
   if (process.kind === "Waiting" && process.volume !== "Owned") return undefined;
   return process.memberId;
 }
 
 /** The member that leads, if one is known; of two that think so, the one in the later term is right. */
-export function leaderOf({ members = [], pods }: Observation): Member | undefined {
-  const terms = pods.flatMap(({ process }) => (process.kind === "Running" && process.isLeader ? [process] : []));
-  const ofSource = members.flatMap(({ id, source }) =>
+export function currentLeader({ members = [], pods }: Observation): Member | undefined {
+  const podLeaders = pods.flatMap(({ process }) => (process.kind === "Running" && process.isLeader ? [process] : []));
+  const sourceLeaders = members.flatMap(({ id, source }) =>
     source?.kind === "Running" && source.isLeader ? [{ memberId: id, raftTerm: source.raftTerm }] : [],
   );
-  const [latest] = [...terms, ...ofSource].toSorted((a, b) => b.raftTerm - a.raftTerm);
+  const [latest] = [...podLeaders, ...sourceLeaders].toSorted((a, b) => b.raftTerm - a.raftTerm);
   return members.find((member) => member.id === latest?.memberId);
 }
 
 /** What is the matter with a pod that does not do its part, for messages. */
-export function complaint(observation: Observation, ordinal: number): string {
+export function unhealthyPodMessage(observation: Observation, ordinal: number): string {
   const name = podName(observation.cluster.name, ordinal);
   const pod = podAt(observation, ordinal);
-  if (!pod) return `${name} has no pod${inBrackets(observation.statefulSet?.trouble)}`;
-  const { process, sinceMs, trouble } = pod;
+  if (!pod) return `${name} has no pod${parenthesize(observation.statefulSet?.problem)}`;
+  const { process, sinceMs, problem } = pod;
   if (pod.terminating) return `${name} is being deleted`;
-  const unbound = process.kind === "Unreachable" ? unboundClaim(observation, ordinal) : undefined;
+  const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
   // A claim can also be pending because its pod has no node, and only the scheduler knows why.
-  if (unbound !== undefined) return `${name} cannot start${inBrackets(trouble)}, and ${unbound}`;
+  if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}`;
   // While the kubelet still calls the pod ready, its time is not that of the trouble.
   const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   switch (process.kind) {
     case "Unreachable":
       // Of a container that does not run its kubelet knows more.
-      return `${name} does not respond${pod.ready ? "" : `, not ready${when}`}${inBrackets(trouble ?? process.message)}`;
+      return `${name} does not respond${pod.ready ? "" : `, not ready${when}`}${parenthesize(problem ?? process.message)}`;
     case "Waiting":
-      return `${name} ${VOLUME[process.volume]}${inBrackets(process.message)}`;
+      return `${name} ${VOLUME_MESSAGES[process.volume]}${parenthesize(process.message)}`;
     case "Starting":
       return `${name} is not ready${when}: ${process.message ?? "it is starting"}`;
     case "LoginRequired":
@@ -96,24 +96,24 @@ export function complaint(observation: Observation, ordinal: number): string {
     case "Running":
       return process.healthy
         ? `${name} is not ready${when}`
-        : `${name} is unhealthy${when}${inBrackets(process.errors[0])}`;
+        : `${name} is unhealthy${when}${parenthesize(process.errors[0])}`;
   }
 }
 
 /** Describes the claim of an ordinal if it has no volume. */
-export function unboundClaim(observation: Observation, ordinal: number): string | undefined {
+export function unboundClaimMessage(observation: Observation, ordinal: number): string | undefined {
   const unbound = claimAt(observation, ordinal)?.unbound;
   if (!unbound) return undefined;
   const { phase, className, report } = unbound;
-  const ofClass = className === undefined ? "without a StorageClass" : `of StorageClass ${className}`;
-  return `PVC ${claimName(observation.cluster.name, ordinal)} ${ofClass} is ${phase}${inBrackets(report)}`;
+  const classText = className === undefined ? "without a StorageClass" : `of StorageClass ${className}`;
+  return `PVC ${claimName(observation.cluster.name, ordinal)} ${classText} is ${phase}${parenthesize(report)}`;
 }
 
-function inBrackets(words: string | undefined): string {
-  return words === undefined ? "" : ` (${words})`;
+function parenthesize(text: string | undefined): string {
+  return text === undefined ? "" : ` (${text})`;
 }
 
-const VOLUME = {
+const VOLUME_MESSAGES = {
   Empty: "is waiting with an empty volume",
   Granted: "is waiting for a permit to start",
   Owned: "is about to start",

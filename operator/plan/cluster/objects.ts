@@ -5,17 +5,17 @@ import type { ClusterObject, Observation } from "./observation.ts";
 import { isBackingOff, refusalKey, refusalText } from "./refusal-backoff.ts";
 import type { ApplyObject } from "./step.ts";
 import { isTemplateHeld } from "./lifecycle/template-fit.ts";
-import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
+import { precedingUpgrade } from "./lifecycle/upgrade-turn.ts";
 
 /** Adds the finalizer before any object is created, so that the operator never misses the cluster's deletion. */
-export function addFinalizer({ cluster, latched }: Observation): Decision | undefined {
-  if (cluster.held) return undefined;
+export function addFinalizer({ cluster, recorded }: Observation): Decision | undefined {
+  if (cluster.hasFinalizer) return undefined;
   const message = "adding the finalizer before creating the cluster's objects";
   return {
     step: { kind: "AddFinalizer" },
     reason: "Bootstrapping",
     message,
-    ...(latched.operation && { operation: latched.operation }),
+    ...(recorded.operation && { operation: recorded.operation }),
   };
 }
 
@@ -26,28 +26,29 @@ export function addFinalizer({ cluster, latched }: Observation): Decision | unde
  * The status keeps the reason and message of `course`, except that it never reports the desired state as reached while
  * an object differs.
  */
-export function objectsFirst(observation: Observation, course: Decision): Decision {
-  const { latched } = observation;
+export function applyObjectsFirst(observation: Observation, decision: Decision): Decision {
+  const { recorded } = observation;
   const due = observation.objects.filter((object) => isDue(observation, object));
   const [next] = due;
-  if (!next) return withoutObjects(observation, course) ?? course;
+  if (!next) return awaitRequiredObjects(observation, decision) ?? decision;
   const step = stepFor(next);
-  if (course.step.kind !== "None" || !due.some((object) => isNews(observation, object))) return { ...course, step };
+  if (decision.step.kind !== "None" || !due.some((object) => shouldReport(observation, object)))
+    return { ...decision, step };
   return {
     step,
     reason: "ApplyingObjects",
     message: "updating the cluster's objects to match the spec",
-    ...(latched.operation && { operation: latched.operation }),
+    ...(recorded.operation && { operation: recorded.operation }),
   };
 }
 
 function isDue(observation: Observation, object: ClusterObject): boolean {
   if (object.state === "AsWanted" || isBackingOff(observation, stepFor(object))) return false;
-  return object.kind !== "StatefulSet" || (upgradeAfter(observation) === undefined && !isTemplateHeld(observation));
+  return object.kind !== "StatefulSet" || (precedingUpgrade(observation) === undefined && !isTemplateHeld(observation));
 }
 
 /** Whether the status must report that this object is being applied. A refused object is reported as a refusal. */
-function isNews({ refusals }: Observation, object: ClusterObject): boolean {
+function shouldReport({ refusals }: Observation, object: ClusterObject): boolean {
   if (object.state === "Unconfirmed" || object.state === "Aging") return false;
   return !refusals.some(({ key }) => key === refusalKey(stepFor(object)));
 }
@@ -57,11 +58,11 @@ function stepFor({ kind, name }: ClusterObject): ApplyObject {
 }
 
 /** The kinds that pods do not depend on, so pods may start even if these are refused. */
-const BESIDE_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "ConfigMap"]);
+const NOT_NEEDED_BY_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "ConfigMap"]);
 
 /** How many pods a StatefulSet that is created now may have, given the objects that are still missing. */
-export function possiblePods({ objects }: Observation): number {
-  const missing = objects.filter(({ kind, state }) => !BESIDE_PODS.has(kind) && state === "Missing");
+export function maxCreatablePods({ objects }: Observation): number {
+  const missing = objects.filter(({ kind, state }) => !NOT_NEEDED_BY_PODS.has(kind) && state === "Missing");
   return Math.min(...missing.map(({ podsWithout = 0 }) => podsWithout));
 }
 
@@ -73,10 +74,10 @@ export function possiblePods({ objects }: Observation): number {
  * - The pod template must be for the cluster's current data. A template from before a restore in place, or from an
  *   abandoned restore, must create no pods.
  */
-function withoutObjects(observation: Observation, { step }: Decision): Decision | undefined {
+function awaitRequiredObjects(observation: Observation, { step }: Decision): Decision | undefined {
   if (step.kind !== "ScaleStatefulSet" || step.replicas === 0) return undefined;
   const { statefulSet } = observation;
-  if (statefulSet ? statefulSet.isFormer !== true : step.replicas <= possiblePods(observation)) return undefined;
+  if (statefulSet ? statefulSet.isFormer !== true : step.replicas <= maxCreatablePods(observation)) return undefined;
   const message = `cannot create the cluster's pods: ${refusalText(observation)}`;
-  return wait("ObjectRefused", message, RETRY_MS.pod, observation.latched.operation);
+  return wait("ObjectRefused", message, RETRY_MS.pod, observation.recorded.operation);
 }

@@ -22,7 +22,7 @@ import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
 export interface Observation {
   readonly nowMs: number;
   readonly cluster: Cluster;
-  readonly latched: Latched;
+  readonly recorded: RecordedState;
   /** Undefined until the StatefulSet exists. */
   readonly statefulSet: StatefulSet | undefined;
   readonly pods: readonly Pod[];
@@ -38,7 +38,7 @@ export interface Observation {
   /** Set if the pod template has to change only because the operator was upgraded. */
   readonly upgrade?: Upgrade;
   /** Set while a cluster that bootstraps from a backup has no cluster id. */
-  readonly filling?: Filling;
+  readonly seedRestore?: SeedRestore;
   /** Set while a restore in place is requested or in progress. */
   readonly replacement?: Replacement;
   /** `spec.recovery`. */
@@ -71,22 +71,22 @@ export interface SurvivorBackup {
 /** A restore in place, which replaces the data of this cluster and keeps its name. */
 export interface Replacement {
   /** Whether an EtcdRestore is waiting for the cluster to begin the restore. */
-  readonly isAsked: boolean;
+  readonly isRequested: boolean;
   /**
    * Whether that restore uses the snapshot of a member that had no quorum. If the quorum returns, it must not begin.
    */
-  readonly isOfSurvivor?: boolean;
+  readonly isFromSurvivor?: boolean;
   /** Set while the restore is in progress. */
   readonly begun?: {
     /** Whether the restore was abandoned: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
-    readonly isGivenUp: boolean;
+    readonly isAbandoned: boolean;
     /** Whether the cluster can return to its former data, which holds unless an earlier restore has replaced it. */
-    readonly hasWayBack: boolean;
+    readonly canRollBack: boolean;
   };
 }
 
 /** The progress of restoring a backup into the first member's volume. */
-export interface Filling {
+export interface SeedRestore {
   /** The EtcdBackupStore that holds the backup. */
   readonly store: string;
   readonly hasStore: boolean;
@@ -100,10 +100,10 @@ export interface Cluster {
   readonly uid: string;
   readonly generation: number;
   /** `spec.replicas`. 0 hibernates the cluster. */
-  readonly wanted: number;
+  readonly desired: number;
   readonly paused: boolean;
   /** Whether the EtcdCluster has the operator's finalizer. No object is created for it until it does. */
-  readonly held: boolean;
+  readonly hasFinalizer: boolean;
   /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
   readonly isRestricted?: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
@@ -143,7 +143,7 @@ export interface ObservedTls {
 /** The desired and the observed state of etcd authentication. */
 export interface Authentication {
   /** `spec.auth.enabled`. If it is undefined, the operator leaves authentication as it is. */
-  readonly wanted?: boolean;
+  readonly desired?: boolean;
   /** Undefined if no member could be queried. */
   readonly isOn?: boolean;
   /** Whether members keep TLS against the spec, because authentication needs it and the spec does not disable that. */
@@ -204,7 +204,7 @@ export interface ClusterObject {
 }
 
 /** The facts that the operator records in the status before it acts, so that they survive its restart. */
-export interface Latched {
+export interface RecordedState {
   /** `status.clusterID`. Once it is set, only a restore in place changes it. */
   readonly clusterId?: HexId;
   /** `status.seed`. */
@@ -245,13 +245,13 @@ export interface StatefulSet extends MemberLimits {
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
   /** The limits in the pod template that the spec asks for, if that is another one. */
-  readonly wantedLimits?: MemberLimits;
+  readonly desiredLimits?: MemberLimits;
   /** Whether it is being deleted without its pods. */
   readonly isOrphaning?: boolean;
   /** The first ordinal beyond `replicas` whose pod could not start because it has no certificate. */
   readonly firstUncertified?: number;
   /** The API server's explanation of why the StatefulSet controller cannot create a missing pod. */
-  readonly trouble?: string;
+  readonly problem?: string;
 }
 
 /** The settings of a pod template that limit a member's data. */
@@ -281,7 +281,7 @@ export interface Pod {
   /** When the pod was taken out of the client Service, ahead of its member's removal. */
   readonly withdrawnMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
-  readonly trouble?: string;
+  readonly problem?: string;
   /** Why the API server would refuse the pod that replaces this one. Checked only while a restart may be next. */
   readonly replacementRefusal?: string;
   /** Whether no node has been found for the pod. */
@@ -353,11 +353,11 @@ export interface Claim {
   /** Whether the claim has a deletion timestamp. It then disappears once no pod uses it, and that cannot be undone. */
   readonly terminating: boolean;
   /** Whether the claim's label has this EtcdCluster's UID. An earlier EtcdCluster of this name may have left it. */
-  readonly isOurs: boolean;
+  readonly isOwned: boolean;
   /** The UID in the claim's label, if it is another EtcdCluster's. */
   readonly formerUid?: string;
   /** Whether the claim records that a backup was restored into its volume for this EtcdCluster. */
-  readonly isFilled?: boolean;
+  readonly isRestored?: boolean;
   /** The requested size, as a Kubernetes quantity. */
   readonly size?: string;
   /** The size that the volume has. Undefined until the claim is bound. */

@@ -6,7 +6,7 @@ import type { Member, Observation } from "./observation.ts";
  * An observation of a cluster that has a quorum of healthy voters. The rules that change the membership take this type,
  * so they cannot run without a quorum.
  */
-export interface Quorate extends Observation {
+export interface QuorateObservation extends Observation {
   readonly members: readonly Member[];
 }
 
@@ -14,19 +14,19 @@ export interface Quorate extends Observation {
  * Whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this cluster
  * count as healthy unless the operator has probed them, because a quorum has confirmed the list itself.
  */
-export function hasQuorum(observation: Observation): observation is Quorate {
+export function hasQuorum(observation: Observation): observation is QuorateObservation {
   const all = voters(observation);
-  const unseen = all.filter((voter) => voter.ordinal === undefined && !isProbedExternal(voter));
-  return all.length > 0 && healthyVoters(observation).length + unseen.length >= majority(all.length);
+  const unmanaged = all.filter((voter) => voter.ordinal === undefined && !isProbedExternal(voter));
+  return all.length > 0 && healthyVoters(observation).length + unmanaged.length >= majority(all.length);
 }
 
 /** Whether any member has a quorum, even if the operator cannot reach the voters that form it. */
-export function serves({ members, pods }: Observation): boolean {
+export function hasServingQuorum({ members, pods }: Observation): boolean {
   return (
     members !== undefined ||
     pods.some(({ process }) => {
-      const votes = process.kind === "LoginRequired" || (process.kind === "Running" && !process.isLearner);
-      return votes && process.healthy;
+      const isVoter = process.kind === "LoginRequired" || (process.kind === "Running" && !process.isLearner);
+      return isVoter && process.healthy;
     })
   );
 }

@@ -5,7 +5,7 @@ import type { Refusal } from "./refusal.ts";
 import type { Step } from "./step.ts";
 
 /** Refusals whose words are told at once; of the others only how many there are. */
-const TOLD_MAX = 3;
+const MAX_REPORTED_REFUSALS = 3;
 /** From the error of Kubernetes' admission plugin PersistentVolumeClaimResize. */
 const NO_EXPANSION = "must support resize";
 
@@ -31,9 +31,9 @@ export function unlessBackingOff(observation: Observation, decision: Decision | 
 }
 
 /** The decision, or to wait until its step may be tried again. What is in flight stays in flight. */
-export function orWait(observation: Observation, decision: Decision): Decision {
+export function waitIfBackingOff(observation: Observation, decision: Decision): Decision {
   if (!isBackingOff(observation, decision.step)) return decision;
-  return wait("ObjectRefused", decision.message, RETRY_MS.pod, observation.latched.operation);
+  return wait("ObjectRefused", decision.message, RETRY_MS.pod, observation.recorded.operation);
 }
 
 /**
@@ -57,9 +57,9 @@ export function isExpansionUnsupported({ refusals, cluster }: Observation, claim
 /** All that is refused, in words. */
 export function refusalText({ refusals }: Pick<Observation, "refusals">): string {
   const messages = [...new Set(refusals.map(({ message }) => message))].toSorted();
-  const others = messages.length - TOLD_MAX;
+  const others = messages.length - MAX_REPORTED_REFUSALS;
   return [
-    ...messages.slice(0, TOLD_MAX),
+    ...messages.slice(0, MAX_REPORTED_REFUSALS),
     ...(others > 0 ? [`${String(others)} more requests were rejected`] : []),
   ].join("; ");
 }

@@ -27,8 +27,8 @@ export type Step =
   | TakeObjects
   | TakeClaim
   | GrantSeed
-  | LatchSeedStarted
-  | LatchCluster
+  | RecordSeedStarted
+  | RecordClusterId
   | BeginTakeOver
   | EndTakeOver
   | AddLearner
@@ -172,12 +172,12 @@ export interface GrantSeed {
 }
 
 /** Write `status.seed.started` = true. */
-export interface LatchSeedStarted {
+export interface RecordSeedStarted {
   readonly kind: "LatchSeedStarted";
 }
 
 /** Write `status.clusterID` (and `status.seed.started`, if there is a seed). */
-export interface LatchCluster {
+export interface RecordClusterId {
   readonly kind: "LatchCluster";
   readonly clusterId: HexId;
 }

@@ -1,5 +1,5 @@
-import { needsPerson } from "../../types/job-error-code.ts";
-import type { JobOutcome, JobTrouble } from "../backup/job-outcome.ts";
+import { needsManualIntervention } from "../../types/job-error-code.ts";
+import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 
 /**
  * The progress of restoring a snapshot into the first member's volume. `revision` is undefined if it is no longer
@@ -7,12 +7,12 @@ import type { JobOutcome, JobTrouble } from "../backup/job-outcome.ts";
  */
 export type FetchOutcome =
   | { readonly kind: "NotBegun" }
-  | { readonly kind: "Running"; readonly trouble?: JobTrouble; readonly isRetrying?: true }
+  | { readonly kind: "Running"; readonly problem?: JobProblem; readonly isRetrying?: true }
   | { readonly kind: "Restored"; readonly revision: number | undefined }
-  | ({ readonly kind: "Failed" } & JobTrouble);
+  | ({ readonly kind: "Failed" } & JobProblem);
 
 /** What a claim says of its volume, once that is filled. */
-export interface FilledVolume {
+export interface RestoredVolume {
   readonly revision: number | undefined;
 }
 
@@ -20,8 +20,8 @@ export interface FilledVolume {
  * Derives the progress from the claim once that records the restore, and from the restore Job until then. A Job that
  * failed for a transient reason counts as running, because another Job follows it.
  */
-export function fetchOutcome(job: JobOutcome, filled: FilledVolume | undefined): FetchOutcome {
-  if (filled) return { kind: "Restored", revision: filled.revision };
+export function fetchOutcome(job: JobOutcome, restored: RestoredVolume | undefined): FetchOutcome {
+  if (restored) return { kind: "Restored", revision: restored.revision };
   switch (job.kind) {
     case "Missing":
     case "Terminating":
@@ -31,8 +31,8 @@ export function fetchOutcome(job: JobOutcome, filled: FilledVolume | undefined):
     case "Succeeded":
       return { kind: "Running" };
     case "Failed": {
-      const trouble = { reason: job.reason, message: job.message };
-      return needsPerson(job.reason) ? { kind: "Failed", ...trouble } : { kind: "Running", trouble };
+      const problem = { reason: job.reason, message: job.message };
+      return needsManualIntervention(job.reason) ? { kind: "Failed", ...problem } : { kind: "Running", problem };
     }
   }
 }

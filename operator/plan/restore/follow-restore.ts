@@ -1,12 +1,12 @@
 import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { podName, restoreJobName } from "../../types/names.ts";
-import { clipped } from "../backup/status-message.ts";
-import type { JobTrouble } from "../backup/job-outcome.ts";
+import { truncateMessage } from "../backup/status-message.ts";
+import type { JobProblem } from "../backup/job-outcome.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 
 /** So long a seed that is in trouble (no store, no node, no image) is waited for. A running attempt may finish. */
-const TROUBLE_LIMIT_MS = 3_600_000;
+const RETRY_LIMIT_MS = 3_600_000;
 
 /** Tracks an EtcdRestore after its cluster has begun restoring, and decides whether it waits, completes or fails. */
 export function followRestore(observation: RestoreObservation, cluster: EtcdCluster): RestoreStep {
@@ -14,32 +14,32 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
   const { status, metadata } = cluster;
   const fetched = fetch.kind === "Restored" ? fetch.revision : undefined;
   const revision = fetched ?? restore.status?.restoredRevision ?? knownRevision(observation);
-  const known = {
+  const progress = {
     clusterUid: metadata.uid,
     ...(revision !== undefined && { restoredRevision: revision }),
   };
-  if (status?.clusterID === undefined) return founding(observation, cluster, known);
-  if (isComplete(cluster)) return { kind: "Complete", ...known };
+  if (status?.clusterID === undefined) return followBootstrap(observation, cluster, progress);
+  if (isComplete(cluster)) return { kind: "Complete", ...progress };
   const joined = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
-  const waiting = { kind: "Wait", phase: "Joining", ...known } as const;
+  const waiting = { kind: "Wait", phase: "Joining", ...progress } as const;
   const available = findCondition(status.conditions, "Available");
   if (available?.reason !== "NoSpace")
-    return { ...waiting, reason: "Joining", message: `${metadata.name}: ${joined}${progressOf(cluster)}` };
+    return { ...waiting, reason: "Joining", message: `${metadata.name}: ${joined}${progressSuffix(cluster)}` };
   const alarm = "the restore completes when the alarm NOSPACE is disarmed";
   return { ...waiting, reason: "NoSpace", message: `${metadata.name}: ${joined}, and ${alarm}: ${available.message}` };
 }
 
 /** A claim that was replaced after the cluster had begun no longer says what it was filled with. */
 function knownRevision({ restore, cluster, fetch }: RestoreObservation): number | undefined {
-  const isFounded = cluster?.status?.clusterID !== undefined || fetch.kind === "Restored";
+  const isBootstrapped = cluster?.status?.clusterID !== undefined || fetch.kind === "Restored";
   // In place, revisions go on above those of the former data.
-  return isFounded && !restore.spec.inPlace ? restore.status?.snapshot?.revision : undefined;
+  return isBootstrapped && !restore.spec.inPlace ? restore.status?.snapshot?.revision : undefined;
 }
 
-function founding(
+function followBootstrap(
   { nowMs, fetch, restore }: RestoreObservation,
   cluster: EtcdCluster,
-  known: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
+  progress: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
 ): RestoreStep {
   const { name } = cluster.metadata;
   const [seed, job] = [podName(name, 0), restoreJobName(name)];
@@ -50,18 +50,21 @@ function founding(
     case "Failed":
       return fail(cluster, fetch);
     case "NotBegun": {
-      const begun = cluster.status?.restoring ? "is stopping" : "is being created";
-      return fetching(`EtcdCluster ${name} ${begun}; a Job will fetch the snapshot${progressOf(cluster)}`, known);
+      const state = cluster.status?.restoring ? "is stopping" : "is being created";
+      return fetching(
+        `EtcdCluster ${name} ${state}; a Job will fetch the snapshot${progressSuffix(cluster)}`,
+        progress,
+      );
     }
     case "Running": {
-      const { trouble } = fetch;
-      if (!trouble) return fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, known);
+      const { problem } = fetch;
+      if (!problem) return fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, progress);
       const retrying = findCondition(restore.status?.conditions, "Retrying");
-      if (!fetch.isRetrying && retrying && nowMs - Date.parse(retrying.lastTransitionTime) >= TROUBLE_LIMIT_MS)
-        return fail(cluster, { ...trouble, message: `still failing after an hour: ${trouble.message}` });
+      if (!fetch.isRetrying && retrying && nowMs - Date.parse(retrying.lastTransitionTime) >= RETRY_LIMIT_MS)
+        return fail(cluster, { ...problem, message: `still failing after an hour: ${problem.message}` });
       return {
-        ...fetching(`the Job ${job} is retrying the snapshot download: ${trouble.message}`, known),
-        reason: trouble.reason,
+        ...fetching(`the Job ${job} is retrying the snapshot download: ${problem.message}`, progress),
+        reason: problem.reason,
       };
     }
     case "Restored":
@@ -69,39 +72,39 @@ function founding(
         kind: "Wait",
         phase: "Seeding",
         reason: "Seeding",
-        message: `${seed} has the restored data and will bootstrap the cluster${progressOf(cluster)}`,
-        ...known,
+        message: `${seed} has the restored data and will bootstrap the cluster${progressSuffix(cluster)}`,
+        ...progress,
       };
   }
 }
 
 function fetching(
   message: string,
-  known: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
+  progress: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
 ): { readonly kind: "Wait" } & RestoreProgress {
-  return { kind: "Wait", phase: "Fetching", reason: "Fetching", message, ...known };
+  return { kind: "Wait", phase: "Fetching", reason: "Fetching", message, ...progress };
 }
 
 /** What was made stays, for whoever wants to see why; only a person deletes it. Where there were data before, they count again. */
-function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: JobTrouble): RestoreStep {
-  const isReturnable = status?.restoring?.formerClusterID !== undefined && !status.seed;
-  const left = isReturnable
+function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: JobProblem): RestoreStep {
+  const canRollBack = status?.restoring?.formerClusterID !== undefined && !status.seed;
+  const advice = canRollBack
     ? `EtcdCluster ${name} resumes with its previous data`
     : status?.restoring
       ? `EtcdCluster ${name} has no previous data to roll back to: create another EtcdRestore with inPlace: true`
       : `EtcdCluster ${name} was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`;
-  return { kind: "Fail", reason, message: `${clipped(message)}. ${left}` };
+  return { kind: "Fail", reason, message: `${truncateMessage(message)}. ${advice}` };
 }
 
 function isComplete({ metadata, spec, status }: EtcdCluster): boolean {
-  const isSeen = status?.observedGeneration === metadata.generation && status?.restoring === undefined;
-  const isWhole = status?.voters === spec.replicas && status.readyReplicas === spec.replicas;
-  return isSeen && isWhole && isTrue(status.conditions, "Available");
+  const isObserved = status?.observedGeneration === metadata.generation && status?.restoring === undefined;
+  const hasAllMembers = status?.voters === spec.replicas && status.readyReplicas === spec.replicas;
+  return isObserved && hasAllMembers && isTrue(status.conditions, "Available");
 }
 
 /** A cluster that is not Ready has the cause in that condition, even if the operator has no step left to take. */
-function progressOf({ status }: EtcdCluster): string {
+function progressSuffix({ status }: EtcdCluster): string {
   const ready = findCondition(status?.conditions, "Ready");
-  const telling = ready?.status === "False" ? ready : findCondition(status?.conditions, "Progressing");
-  return telling ? ` (${telling.message})` : "";
+  const condition = ready?.status === "False" ? ready : findCondition(status?.conditions, "Progressing");
+  return condition ? ` (${condition.message})` : "";
 }

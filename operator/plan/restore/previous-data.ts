@@ -8,16 +8,16 @@ export function previousDataText(
   restoredRevision = 0,
 ): string | undefined {
   if (archives.length === 0) return undefined;
-  const ends = archives.flatMap((archive) => endOfPrevious(archive, cluster?.status?.clusterID) ?? []);
+  const ends = archives.flatMap((archive) => previousEndRevision(archive, cluster?.status?.clusterID) ?? []);
   if (ends.length === 0) return "The archive cannot restore the previous data";
   const archived = Math.max(...ends);
   const reached = reachedRevision(restoredRevision, restore.status?.snapshot?.revision);
-  const lack = reached > archived ? `, and lacks revisions ${String(archived + 1)} to ${String(reached)}` : "";
-  return `The archive has the previous data up to revision ${String(archived)}${lack}`;
+  const missing = reached > archived ? `, and lacks revisions ${String(archived + 1)} to ${String(reached)}` : "";
+  return `The archive has the previous data up to revision ${String(archived)}${missing}`;
 }
 
 /** The status describes the previous cluster until the new one's archiver has reported. */
-function endOfPrevious(archive: ArchiveStatus, clusterId: string | undefined): number | undefined {
+function previousEndRevision(archive: ArchiveStatus, clusterId: string | undefined): number | undefined {
   return archive.clusterID === clusterId ? archive.previous?.revision : archive.revision;
 }
 

@@ -1,4 +1,4 @@
-import { lifeAfter, lifeOf } from "../../types/cluster-life.ts";
+import { incarnationAfterRestore, incarnationOf } from "../../types/cluster-life.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { claimName, podName } from "../../types/names.ts";
@@ -18,24 +18,26 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   const { restore, cluster } = observation;
   const { spec, status, metadata } = restore;
   const name = spec.clusterName;
-  const known = status?.clusterUID;
-  const isGoing = cluster?.metadata.deletionTimestamp !== undefined;
-  const hasBegun = cluster !== undefined && lifeOf(cluster) === lifeAfter(cluster.metadata.uid, metadata.uid);
+  const recordedUid = status?.clusterUID;
+  const isTerminating = cluster?.metadata.deletionTimestamp !== undefined;
+  const hasBegun =
+    cluster !== undefined && incarnationOf(cluster) === incarnationAfterRestore(cluster.metadata.uid, metadata.uid);
   // First, because a namespace restore may create this object before the EtcdCluster.
   if (!hasBegun && observation.recorded.includes(metadata.name)) return { kind: "Skip" };
-  if (!cluster || isGoing || (known ?? cluster.metadata.uid) !== cluster.metadata.uid) return gone(name, known);
-  if (hasBegun) return onceRecorded(observation, followRestore(observation, cluster));
+  if (!cluster || isTerminating || (recordedUid ?? cluster.metadata.uid) !== cluster.metadata.uid)
+    return failForMissingCluster(name, recordedUid);
+  if (hasBegun) return completeOnceRecorded(observation, followRestore(observation, cluster));
   if (!status?.snapshot) return sourceStep(observation);
   const { snapshot } = status;
   if (snapshot.member !== undefined && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
     const message = `${snapshot.key} was taken from ${snapshot.member} alone, and EtcdCluster ${name} has a quorum, so nothing was changed. To restore this snapshot anyway, create an EtcdRestore with source.snapshot`;
     return { kind: "Fail", reason: "QuorumReturned", message };
   }
-  if (known === undefined) {
-    const unchecked = checkFirst(observation, snapshot);
-    if (unchecked) return unchecked;
+  if (recordedUid === undefined) {
+    const verificationStep = verifySnapshot(observation, snapshot);
+    if (verificationStep) return verificationStep;
   }
-  const obstacle = obstacleOf(cluster);
+  const obstacle = restoreObstacle(cluster);
   const message = `waiting for EtcdCluster ${name} to stop and restart from ${snapshot.key}`;
   return {
     kind: "Wait",
@@ -47,7 +49,7 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
 }
 
 /** A restore that completed without its record would run again if it were created anew. */
-function onceRecorded(observation: RestoreObservation, step: RestoreStep): RestoreStep {
+function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep): RestoreStep {
   if (step.kind !== "Complete") return step;
   if (observation.recorded.includes(observation.restore.metadata.name)) {
     const note = previousDataText(observation, step.restoredRevision);
@@ -57,7 +59,7 @@ function onceRecorded(observation: RestoreObservation, step: RestoreStep): Resto
   return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
 }
 
-function checkFirst(
+function verifySnapshot(
   { check, restore, cluster }: RestoreObservation,
   snapshot: RestoreSnapshot,
 ): RestoreStep | undefined {
@@ -68,15 +70,15 @@ function checkFirst(
     case "Terminating":
       return { kind: "Wait", phase: "Validating", reason: "CheckingBackup", message: checking };
     case "Running": {
-      const { reason = "CheckingBackup", message = "" } = check.trouble ?? {};
-      const trouble =
-        reason === "Unschedulable" ? `but ${message}. ${placement(restore)}` : `and is retrying: ${message}`;
-      const words = check.trouble ? `${checking}, ${trouble}` : checking;
-      return { kind: "Wait", phase: "Validating", reason, message: words };
+      const { reason = "CheckingBackup", message = "" } = check.problem ?? {};
+      const detail =
+        reason === "Unschedulable" ? `but ${message}. ${placementAdvice(restore)}` : `and is retrying: ${message}`;
+      const fullMessage = check.problem ? `${checking}, ${detail}` : checking;
+      return { kind: "Wait", phase: "Validating", reason, message: fullMessage };
     }
     case "Succeeded":
       return check.result?.ok && check.result.command === "backup-verify"
-        ? lackOfSpace(cluster, check.result.sizeBytes)
+        ? checkFreeSpace(cluster, check.result.sizeBytes)
         : undefined;
     case "Failed":
       return { kind: "Fail", reason: check.reason, message: `${check.message}. Nothing was changed` };
@@ -84,9 +86,10 @@ function checkFirst(
 }
 
 /** The restore Job would find this out too, but only after every member has stopped. */
-function lackOfSpace(cluster: EtcdCluster | undefined, snapshotBytes: number): RestoreStep | undefined {
+function checkFreeSpace(cluster: EtcdCluster | undefined, snapshotBytes: number): RestoreStep | undefined {
   const name = cluster?.metadata.name ?? "";
-  const { volumeFreeBytes = Infinity } = cluster?.status?.members?.find((each) => each.name === podName(name, 0)) ?? {};
+  const { volumeFreeBytes = Infinity } =
+    cluster?.status?.members?.find((member) => member.name === podName(name, 0)) ?? {};
   const needed = restoreSpaceBytes(snapshotBytes);
   if (!(needed > volumeFreeBytes)) return undefined;
   const sizes = `the restore needs ${sizeText(needed)} next to the current data, and ${claimName(name, 0)} has ${sizeText(volumeFreeBytes)} free`;
@@ -95,12 +98,12 @@ function lackOfSpace(cluster: EtcdCluster | undefined, snapshotBytes: number): R
   return { kind: "Fail", reason: "NoSpace", message: `${sizes}: ${advice}. Nothing was changed` };
 }
 
-function placement({ spec }: RestoreObservation["restore"]): string {
+function placementAdvice({ spec }: RestoreObservation["restore"]): string {
   const volumes = `the PVC ${claimName(spec.clusterName, 0)} and the store`;
   return `The restore needs a node with free resources that can use both ${volumes}: make one available, or use another store`;
 }
 
-function gone(name: string, clusterUid: string | undefined): RestoreStep {
+function failForMissingCluster(name: string, clusterUid: string | undefined): RestoreStep {
   if (clusterUid !== undefined)
     return {
       kind: "Fail",
@@ -112,7 +115,7 @@ function gone(name: string, clusterUid: string | undefined): RestoreStep {
 }
 
 /** What keeps the cluster from beginning with it. */
-function obstacleOf({ spec, status }: EtcdCluster): string | undefined {
+function restoreObstacle({ spec, status }: EtcdCluster): string | undefined {
   if (spec.paused) return "the cluster is paused; set spec.paused to false";
   if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";
   if (status?.restoring) return "another restore into the cluster is in progress";

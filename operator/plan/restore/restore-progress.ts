@@ -2,7 +2,7 @@ import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
 import type { FetchOutcome } from "./fetch-outcome.ts";
-import type { JobOutcome, JobTrouble } from "../backup/job-outcome.ts";
+import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 import type { ResolvedSource, RestoreSnapshot } from "./restore-source.ts";
 
 /** The observed state of an EtcdRestore, and the only input of `restoreStep`. */
@@ -13,7 +13,7 @@ export interface RestoreObservation {
   /** The EtcdCluster of the name that the restore is to make, or to give other data. */
   readonly cluster: EtcdCluster | undefined;
   /** Claims that an earlier cluster of that name has left. */
-  readonly leftClaims: readonly string[];
+  readonly retainedClaims: readonly string[];
   /** Names of the in-place restores that have completed on the claims of that name. */
   readonly recorded: readonly string[];
   /** The Job that reads the snapshot before a cluster is stopped for it. */
@@ -26,7 +26,7 @@ export interface RestoreObservation {
 type Phase = NonNullable<EtcdRestoreStatus["phase"]>;
 
 /** The phase that an unfinished EtcdRestore has reached, with the reason and message for its status. */
-export interface RestoreProgress extends JobTrouble {
+export interface RestoreProgress extends JobProblem {
   readonly phase: Exclude<Phase, "Completed" | "Failed">;
   readonly clusterUid?: string;
   readonly restoredRevision?: number;
@@ -39,7 +39,7 @@ export type RestoreStep =
   | { readonly kind: "Start" }
   | ({ readonly kind: "Wait" } & RestoreProgress)
   /** Write down which snapshot it is: the backup may be gone later. */
-  | { readonly kind: "Latch"; readonly snapshot: RestoreSnapshot; readonly found?: string }
+  | { readonly kind: "RecordTarget"; readonly snapshot: RestoreSnapshot; readonly found?: string }
   /** Make the Job that looks for a cluster's newest backup; or delete it, so that another one is made. */
   | { readonly kind: "Search" | "SearchAgain" }
   /** Make the Job that reads the snapshot to its end. */
@@ -53,7 +53,7 @@ export type RestoreStep =
     }
   /** A restore of this name has completed on the data before. */
   | { readonly kind: "Skip" }
-  | ({ readonly kind: "Fail" } & JobTrouble);
+  | ({ readonly kind: "Fail" } & JobProblem);
 
 /** What it takes to know the snapshot of a restore. */
 export function sourceStep({ source }: RestoreObservation): RestoreStep {
@@ -66,6 +66,6 @@ export function sourceStep({ source }: RestoreObservation): RestoreStep {
     case "SearchAgain":
       return source;
     case "Resolved":
-      return { ...source, kind: "Latch" };
+      return { ...source, kind: "RecordTarget" };
   }
 }

@@ -34,18 +34,24 @@ export interface RestoreSourceObjects {
  */
 export function restoreSource(restore: EtcdRestore, objects: RestoreSourceObjects): ResolvedSource {
   const { backupRef, snapshot, latest } = restore.spec.source;
-  if (latest) return ofSearch(restore, latest, objects);
-  if (snapshot) return inStore(restore, { storeRef: snapshot.storeRef, key: snapshot.key }, objects);
+  if (latest) return resolveLatest(restore, latest, objects);
+  if (snapshot) return resolveInStore(restore, { storeRef: snapshot.storeRef, key: snapshot.key }, objects);
   if (!backupRef)
     return { kind: "Fail", reason: "NoSource", message: "spec.source must set one of backupRef, snapshot and latest" };
   const { backup } = objects;
-  if (!backup) return missing(restore, "BackupNotFound", `EtcdBackup ${backupRef.name} does not exist`, objects.nowMs);
+  if (!backup)
+    return waitForMissingObject(
+      restore,
+      "BackupNotFound",
+      `EtcdBackup ${backupRef.name} does not exist`,
+      objects.nowMs,
+    );
   if (backup.metadata.deletionTimestamp !== undefined)
     return { kind: "Fail", reason: "BackupNotFound", message: `EtcdBackup ${backupRef.name} is being deleted` };
-  return ofBackup(restore, backup, objects);
+  return resolveBackup(restore, backup, objects);
 }
 
-function ofSearch(
+function resolveLatest(
   restore: EtcdRestore,
   { storeRef }: NonNullable<EtcdRestore["spec"]["source"]["latest"]>,
   objects: RestoreSourceObjects,
@@ -55,14 +61,19 @@ function ofSearch(
   switch (search.kind) {
     case "Missing":
       if (objects.hasStore(storeRef.name)) return { kind: "Search" };
-      return missing(restore, "StoreNotFound", `EtcdBackupStore ${storeRef.name} does not exist`, objects.nowMs);
+      return waitForMissingObject(
+        restore,
+        "StoreNotFound",
+        `EtcdBackupStore ${storeRef.name} does not exist`,
+        objects.nowMs,
+      );
     case "Terminating":
       return { kind: "Wait", reason, message: "searching for the latest backup again" };
     case "Running": {
-      const looking = `a Job is searching for the latest backup in EtcdBackupStore ${storeRef.name}`;
-      const { trouble } = search;
-      if (!trouble) return { kind: "Wait", reason, message: looking };
-      return { kind: "Wait", reason: trouble.reason, message: `${looking} and is retrying: ${trouble.message}` };
+      const searching = `a Job is searching for the latest backup in EtcdBackupStore ${storeRef.name}`;
+      const { problem } = search;
+      if (!problem) return { kind: "Wait", reason, message: searching };
+      return { kind: "Wait", reason: problem.reason, message: `${searching} and is retrying: ${problem.message}` };
     }
     case "Failed":
       return { kind: "Fail", reason: search.reason, message: search.message };
@@ -70,23 +81,29 @@ function ofSearch(
       const { result } = search;
       if (result?.ok !== true || result.command !== "backup-find") return { kind: "SearchAgain" };
       const { key, sha256, revision, clusterID } = result;
-      return { kind: "Resolved", snapshot: { storeRef, key, sha256, revision, clusterID }, found: wordsOf(result) };
+      return {
+        kind: "Resolved",
+        snapshot: { storeRef, key, sha256, revision, clusterID },
+        found: describeFoundBackup(result),
+      };
     }
   }
 }
 
-function wordsOf({ key, revision, completedAt, others, archivedRevision, skipped }: FoundBackup): string {
-  const further =
+function describeFoundBackup({ key, revision, completedAt, others, archivedRevision, skipped }: FoundBackup): string {
+  const archiveNote =
     archivedRevision === undefined
       ? ""
       : `; the archive continues to revision ${String(archivedRevision)}, which an EtcdBackup with spec.fromArchive would restore`;
-  const unread = skipped ? `; skipped backups: ${String(skipped.count)} (the newest because ${skipped.cause})` : "";
-  const newest = `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}${further}${unread}`;
+  const skippedNote = skipped
+    ? `; skipped backups: ${String(skipped.count)} (the newest because ${skipped.cause})`
+    : "";
+  const newest = `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}${archiveNote}${skippedNote}`;
   if (others.length === 0) return newest;
   return `${newest}; other clusters with the same name also have backups: to restore one of them, set source.latest.clusterUID to ${others.join(" or ")}`;
 }
 
-function ofBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSourceObjects): ResolvedSource {
+function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSourceObjects): ResolvedSource {
   const { name } = backup.metadata;
   const { key, sha256, revision, clusterID, message = "" } = backup.status ?? {};
   switch (backup.status?.phase) {
@@ -104,7 +121,7 @@ function ofBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSour
     }
     case "Completed":
     case "Verified":
-      return inStore(
+      return resolveInStore(
         restore,
         {
           storeRef: backup.spec.storeRef,
@@ -124,14 +141,23 @@ function isFinal({ metadata, spec, status }: EtcdBackup): boolean {
   return metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
 }
 
-function inStore(restore: EtcdRestore, snapshot: RestoreSnapshot, objects: RestoreSourceObjects): ResolvedSource {
+function resolveInStore(
+  restore: EtcdRestore,
+  snapshot: RestoreSnapshot,
+  objects: RestoreSourceObjects,
+): ResolvedSource {
   const { name } = snapshot.storeRef;
   if (objects.hasStore(name)) return { kind: "Resolved", snapshot };
-  return missing(restore, "StoreNotFound", `EtcdBackupStore ${name} does not exist`, objects.nowMs);
+  return waitForMissingObject(restore, "StoreNotFound", `EtcdBackupStore ${name} does not exist`, objects.nowMs);
 }
 
-function missing({ metadata, status }: EtcdRestore, reason: string, what: string, nowMs: number): ResolvedSource {
-  const message = `${what} in namespace ${metadata.namespace}`;
+function waitForMissingObject(
+  { metadata, status }: EtcdRestore,
+  reason: string,
+  problem: string,
+  nowMs: number,
+): ResolvedSource {
+  const message = `${problem} in namespace ${metadata.namespace}`;
   const sinceMs = Date.parse(status?.startedAt ?? "");
   const isOver = nowMs - sinceMs >= MISSING_LIMIT_MS;
   if (isOver) return { kind: "Fail", reason, message: `${message}: create it, then create another EtcdRestore` };

@@ -1,7 +1,7 @@
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/etcd-restore.ts";
-import { START_DELAYS, type JobTrouble } from "../backup/job-outcome.ts";
-import { clipped, waitingSince } from "../backup/status-message.ts";
+import { START_DELAYS, type JobProblem } from "../backup/job-outcome.ts";
+import { truncateMessage, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 
@@ -24,28 +24,28 @@ export function progressStatus(
   { phase, reason, message, clusterUid, restoredRevision }: RestoreProgress,
   nowMs: number,
 ): EtcdRestoreStatus {
-  const said = waitingSince(restore.status?.message, message, nowMs);
+  const waitMessage = waitingSince(restore.status?.message, message, nowMs);
   return withConditions(
     restore,
     {
       phase,
-      message: said,
+      message: waitMessage,
       ...(clusterUid !== undefined && { clusterUID: clusterUid }),
       ...(restoredRevision !== undefined && { restoredRevision }),
     },
     [
-      { type: "Complete", status: "False", reason, message: said },
+      { type: "Complete", status: "False", reason, message: waitMessage },
       { type: "Failed", status: "False", reason: "NotFailed", message: "the restore has not failed" },
-      ...(phase === "Fetching" ? retrying(restore, { reason, message: said }) : []),
+      ...(phase === "Fetching" ? retryingCondition(restore, { reason, message: waitMessage }) : []),
     ],
     nowMs,
   );
 }
 
 /** The condition that records when the trouble began. It outlasts the Job, which is replaced after it has failed. A delayed start is forgotten once it is over. */
-function retrying({ status }: EtcdRestore, now: JobTrouble): readonly ConditionUpdate<"Retrying">[] {
-  const earlier = findCondition(status?.conditions, "Retrying");
-  const { reason, message } = earlier && !START_DELAYS.has(earlier.reason) ? earlier : now;
+function retryingCondition({ status }: EtcdRestore, current: JobProblem): readonly ConditionUpdate<"Retrying">[] {
+  const previous = findCondition(status?.conditions, "Retrying");
+  const { reason, message } = previous && !START_DELAYS.has(previous.reason) ? previous : current;
   return reason === "Fetching" ? [] : [{ type: "Retrying", status: "True", reason, message }];
 }
 
@@ -93,10 +93,10 @@ export function skippedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreS
 /** A restore that will not be. */
 export function failedRestoreStatus(
   restore: EtcdRestore,
-  { reason, message: why }: JobTrouble,
+  { reason, message: fullMessage }: JobProblem,
   nowMs: number,
 ): EtcdRestoreStatus {
-  const message = clipped(why);
+  const message = truncateMessage(fullMessage);
   return withConditions(
     restore,
     { phase: "Failed", message },
@@ -110,13 +110,15 @@ export function failedRestoreStatus(
 
 function withConditions(
   { metadata: { generation = 0 }, status }: EtcdRestore,
-  part: EtcdRestoreStatus,
+  fields: EtcdRestoreStatus,
   updates: readonly ConditionUpdate<RestoreConditionType | "Retrying">[],
   nowMs: number,
 ): EtcdRestoreStatus {
   const conditions = updates.reduce<readonly Condition[]>(
-    (known, update) => setCondition(known, update, generation, nowMs),
-    (status?.conditions ?? []).filter(({ type }) => type !== "Retrying" || updates.some((each) => each.type === type)),
+    (existing, update) => setCondition(existing, update, generation, nowMs),
+    (status?.conditions ?? []).filter(
+      ({ type }) => type !== "Retrying" || updates.some((update) => update.type === type),
+    ),
   );
-  return { ...status, ...part, observedGeneration: generation, conditions };
+  return { ...status, ...fields, observedGeneration: generation, conditions };
 }

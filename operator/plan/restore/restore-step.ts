@@ -13,30 +13,30 @@ export function restoreStep(observation: RestoreObservation): RestoreStep {
   if (status?.phase === undefined)
     return { kind: restore.spec.inPlace && observation.recorded.includes(restore.metadata.name) ? "Skip" : "Start" };
   if (restore.spec.inPlace) return restoreInPlace(observation);
-  if (status.clusterUID !== undefined) return made(observation, status.clusterUID);
-  if (!cluster) return toMake(observation);
+  if (status.clusterUID !== undefined) return followCreatedCluster(observation, status.clusterUID);
+  if (!cluster) return planClusterCreation(observation);
   if (cluster.metadata.annotations?.[ANNOTATIONS.restoreUid] === restore.metadata.uid)
     return followRestore(observation, cluster);
   const message = `EtcdCluster ${cluster.metadata.name} already exists and was not created by this restore, so nothing was changed. Create an EtcdRestore with another clusterName, or with inPlace: true to replace this cluster's data`;
   return { kind: "Fail", reason: "ClusterExists", message };
 }
 
-function toMake(observation: RestoreObservation): RestoreStep {
-  const { restore, leftClaims } = observation;
+function planClusterCreation(observation: RestoreObservation): RestoreStep {
+  const { restore, retainedClaims } = observation;
   const { spec, status } = restore;
   if (spec.template.replicas === 0) {
     const message =
       "spec.template.replicas is 0, but a restore needs at least one member: create an EtcdRestore with 1, 3 or 5 replicas";
     return { kind: "Fail", reason: "NoMembers", message };
   }
-  if (leftClaims.length > 0) {
-    const message = `${leftClaims.join(", ")}: retained from an earlier EtcdCluster ${spec.clusterName}, and left unchanged. Delete these PVCs if you do not need their data, or use another clusterName`;
+  if (retainedClaims.length > 0) {
+    const message = `${retainedClaims.join(", ")}: retained from an earlier EtcdCluster ${spec.clusterName}, and left unchanged. Delete these PVCs if you do not need their data, or use another clusterName`;
     return { kind: "Fail", reason: "ClaimsExist", message };
   }
   return status?.snapshot ? { kind: "CreateCluster", snapshot: status.snapshot } : sourceStep(observation);
 }
 
-function made(observation: RestoreObservation, clusterUid: string): RestoreStep {
+function followCreatedCluster(observation: RestoreObservation, clusterUid: string): RestoreStep {
   const { cluster, restore } = observation;
   if (cluster?.metadata.uid === clusterUid && cluster.metadata.deletionTimestamp === undefined)
     return followRestore(observation, cluster);

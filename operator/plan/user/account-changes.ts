@@ -1,7 +1,7 @@
 import type { AccountChange, KeyPermission, UserAccount } from "../../types/user-account.ts";
 
 /** An account as it should be; the role of its own comes first. */
-export type WantedAccount = Readonly<
+export type DesiredAccount = Readonly<
   Record<"permissions", readonly KeyPermission[]> & Record<"roles", readonly string[]>
 >;
 
@@ -10,32 +10,35 @@ export type WantedAccount = Readonly<
  * that the user never has more access than it should. New permissions are granted before old ones are revoked, so that
  * the user never loses access that it is meant to keep.
  */
-export function accountChanges(wanted: WantedAccount, account: UserAccount): readonly AccountChange[] {
+export function accountChanges(desired: DesiredAccount, account: UserAccount): readonly AccountChange[] {
   const { permissions, roles } = account;
-  const [own] = wanted.roles;
+  const [ownRole] = desired.roles;
   // A restored snapshot may have given it to somebody else, who must not get what this user is about to get.
-  const isOthers = permissions !== undefined && own !== undefined && roles?.includes(own) !== true;
-  if (isOthers) return [{ kind: "DeleteRole" }, ...accountChanges(wanted, { ...account, permissions: undefined })];
+  const belongsToOtherUser = permissions !== undefined && ownRole !== undefined && roles?.includes(ownRole) !== true;
+  if (belongsToOtherUser)
+    return [{ kind: "DeleteRole" }, ...accountChanges(desired, { ...account, permissions: undefined })];
   const granted = permissions ?? [];
-  const has = new Set(roles);
-  const lost = granted.filter((each) => !wanted.permissions.some((other) => areSameKeys(each, other)));
+  const currentRoles = new Set(roles);
+  const obsolete = granted.filter((existing) => !desired.permissions.some((other) => areSameKeys(existing, other)));
   return [
     ...(permissions ? [] : [{ kind: "AddRole" } as const]),
-    ...wanted.permissions.flatMap((permission) => grants(permission, granted)),
-    ...lost.map((permission) => ({ kind: "Revoke", permission }) as const),
+    ...desired.permissions.flatMap((permission) => grantChanges(permission, granted)),
+    ...obsolete.map((permission) => ({ kind: "Revoke", permission }) as const),
     ...(roles ? [] : [{ kind: "AddUser" } as const]),
-    ...[...has].filter((role) => !wanted.roles.includes(role)).map((role) => ({ kind: "TakeRole", role }) as const),
+    ...[...currentRoles]
+      .filter((role) => !desired.roles.includes(role))
+      .map((role) => ({ kind: "TakeRole", role }) as const),
     // Last, for one that is not there holds up what comes after it.
-    ...wanted.roles.filter((role) => !has.has(role)).map((role) => ({ kind: "GiveRole", role }) as const),
+    ...desired.roles.filter((role) => !currentRoles.has(role)).map((role) => ({ kind: "GiveRole", role }) as const),
   ];
 }
 
 /** etcd may keep two permissions for the same keys beside each other, of which one would allow too much. */
-function grants(permission: KeyPermission, granted: readonly KeyPermission[]): readonly AccountChange[] {
-  const there = granted.filter((each) => areSameKeys(each, permission));
-  if (there.length === 1 && there[0]?.access === permission.access) return [];
+function grantChanges(permission: KeyPermission, granted: readonly KeyPermission[]): readonly AccountChange[] {
+  const matching = granted.filter((existing) => areSameKeys(existing, permission));
+  if (matching.length === 1 && matching[0]?.access === permission.access) return [];
   const grant = { kind: "Grant", permission } as const;
-  return there.length > 1 ? [{ kind: "Revoke", permission }, grant] : [grant];
+  return matching.length > 1 ? [{ kind: "Revoke", permission }, grant] : [grant];
 }
 
 function areSameKeys(a: KeyPermission, b: KeyPermission): boolean {

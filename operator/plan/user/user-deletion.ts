@@ -1,13 +1,13 @@
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user-account.ts";
-import { isLatched } from "./user-step.ts";
+import { isUserRecorded } from "./user-step.ts";
 
 /** What the deletion of an EtcdUser does next. */
 export type UserDeletionStep =
   | { readonly kind: "Wait"; readonly message: string }
   /** See what etcd has of it. */
-  | { readonly kind: "Look" }
+  | { readonly kind: "Observe" }
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[] }
   /** Let the object go. */
   | { readonly kind: "Release" };
@@ -20,16 +20,16 @@ export type UserDeletionStep =
 export function userDeletionStep(
   user: EtcdUser,
   cluster: EtcdCluster | undefined,
-  account?: UserAccount | { readonly trouble: string },
+  account?: UserAccount | { readonly problem: string },
 ): UserDeletionStep {
-  if (!cluster || cluster.metadata.deletionTimestamp !== undefined || !isLatched(user, cluster))
+  if (!cluster || cluster.metadata.deletionTimestamp !== undefined || !isUserRecorded(user, cluster))
     return { kind: "Release" };
   const { name } = cluster.metadata;
   if (cluster.spec.paused)
     return { kind: "Wait", message: `cannot delete the user while EtcdCluster ${name} is paused` };
-  if (!account) return { kind: "Look" };
-  if ("trouble" in account)
-    return { kind: "Wait", message: `cannot delete the user from EtcdCluster ${name}: ${account.trouble}` };
+  if (!account) return { kind: "Observe" };
+  if ("problem" in account)
+    return { kind: "Wait", message: `cannot delete the user from EtcdCluster ${name}: ${account.problem}` };
   const changes: readonly AccountChange[] = [
     ...(account.roles ? [{ kind: "DeleteUser" } as const] : []),
     ...(account.permissions ? [{ kind: "DeleteRole" } as const] : []),

@@ -1,7 +1,7 @@
 import { setCondition } from "../../types/condition.ts";
 import type { EtcdUser, EtcdUserStatus } from "../../types/etcd-user.ts";
 import type { UserReason } from "../../types/user-reason.ts";
-import { clipped } from "../backup/status-message.ts";
+import { truncateMessage } from "../backup/status-message.ts";
 
 /** Computes the status of an EtcdUser. Its Ready condition is True only for the reason UserReady. */
 export function userStatus(
@@ -10,7 +10,7 @@ export function userStatus(
   nowMs: number,
 ): EtcdUserStatus {
   const ready = reason === "UserReady" ? "True" : "False";
-  const update = { type: "Ready", status: ready, reason, message: clipped(message) } as const;
+  const update = { type: "Ready", status: ready, reason, message: truncateMessage(message) } as const;
   return {
     ...status,
     observedGeneration: generation,

@@ -2,10 +2,10 @@ import type { Command } from "commander";
 import { backupKind } from "../../kube/kvorum-kinds.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
 import { API_VERSION } from "../../types/kind.ts";
-import { changeCommand, makeChange, timedName, type ChangeFlags } from "../change.ts";
+import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
-import { NOT_SEEN, type Progress } from "../follow.ts";
-import { bytesText } from "../output.ts";
+import { WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
+import { formatBytes } from "../output.ts";
 import type { OpenSession } from "../session.ts";
 
 interface Flags extends ChangeFlags {
@@ -21,10 +21,10 @@ export function addBackup(program: Command, open: OpenSession): void {
     .argument("<cluster>")
     .option("--store <name>", STORE_HELP)
     .option("--name <name>", "the name of the EtcdBackup (default: the cluster's name and the time)");
-  changeCommand(command).action(async (cluster: string, flags: Flags) => {
+  addChangeFlags(command).action(async (cluster: string, flags: Flags) => {
     const session = await open();
     await session.cluster(cluster);
-    const metadata = session.key(flags.name ?? timedName(cluster, BACKUP_NAME_MAX));
+    const metadata = session.key(flags.name ?? timestampedName(cluster, BACKUP_NAME_MAX));
     const spec = {
       clusterRef: { name: cluster },
       storeRef: { name: await chooseStore(session, cluster, flags.store) },
@@ -40,8 +40,8 @@ export function addBackup(program: Command, open: OpenSession): void {
 /** How far an EtcdBackup is. */
 export function backupProgress({ status = {} }: EtcdBackup): Progress {
   const { phase, message = "", revision = 0, sizeBytes = 0, uri = "" } = status;
-  if (phase === undefined) return { state: "Running", message: NOT_SEEN };
+  if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the backup failed: ${message}` };
   if (phase !== "Verified") return { state: "Running", message: `${phase}: ${message}` };
-  return { state: "Done", message: `verified revision ${String(revision)}, ${bytesText(sizeBytes)}, at ${uri}` };
+  return { state: "Done", message: `verified revision ${String(revision)}, ${formatBytes(sizeBytes)}, at ${uri}` };
 }

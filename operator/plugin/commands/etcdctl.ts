@@ -4,16 +4,16 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { withoutFlagged } from "../../etcd/etcdctl-settings.ts";
+import { withoutOverriddenVariables } from "../../etcd/etcdctl-settings.ts";
 import {
-  accessCommand,
+  addAccessFlags,
   clientAccess,
   loginAdvice,
   type AccessFlags,
   type Certificate,
 } from "../members/client-access.ts";
 import { etcdctlPath } from "../members/etcdctl-path.ts";
-import { ChildFailed, PluginError } from "../plugin-error.ts";
+import { ChildProcessError, PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
 
 /** The user's own values of these are meant for another cluster. */
@@ -21,7 +21,7 @@ const CONNECTION_VARIABLES = /^ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|INSECURE_.*|DI
 
 /** `kubectl kvorum etcdctl CLUSTER -- ARGS`. */
 export function addEtcdctl(program: Command, open: OpenSession): void {
-  accessCommand(program.command("etcdctl"))
+  addAccessFlags(program.command("etcdctl"))
     .description("run etcd's etcdctl against the cluster, through port-forwards")
     .usage("<cluster> [options] -- <args...>")
     .showHelpAfterError(
@@ -35,34 +35,34 @@ export function addEtcdctl(program: Command, open: OpenSession): void {
       const etcdctl = etcdctlPath();
       using access = await clientAccess(session, cluster, flags);
       // etcdctl takes a snapshot only from a single endpoint.
-      const isSnapshot = args.some((arg, at) => arg === "snapshot" && args[at + 1] === "save");
+      const isSnapshot = args.some((arg, index) => arg === "snapshot" && args[index + 1] === "save");
       const settings = {
         ETCDCTL_ENDPOINTS: access.endpoints.slice(0, isSnapshot ? 1 : undefined).join(","),
-        ...(access.certificate && certificateFiles(access.certificate)),
+        ...(access.certificate && writeCertificateFiles(access.certificate)),
         // A user-provided certificate need not name 127.0.0.1, and etcdctl has no flag for another name.
         // The API server has already authenticated the pod at the other end of the port-forward.
         ...(access.certificate && cluster.spec.tls?.secrets && { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: "true" }),
       };
-      const exitCode = await run(etcdctl, args, withoutFlagged(settings, args));
+      const exitCode = await run(etcdctl, args, withoutOverriddenVariables(settings, args));
       if (exitCode === 0) return;
       const advice = loginAdvice(cluster, flags);
       if (advice !== undefined && exitCode < 128) session.note(advice);
-      throw new ChildFailed(exitCode);
+      throw new ChildProcessError(exitCode);
     });
 }
 
 /** Writes the files into a private folder, which is removed when the process exits. */
-function certificateFiles({ ca, cert, key }: Certificate): Record<string, string> {
+function writeCertificateFiles({ ca, cert, key }: Certificate): Record<string, string> {
   const folder = mkdtempSync(join(tmpdir(), "kubectl-kvorum-"));
   process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-  const written = (name: string, content: Buffer): string => {
+  const writePrivateFile = (name: string, content: Buffer): string => {
     writeFileSync(join(folder, name), content, { mode: 0o600 });
     return join(folder, name);
   };
   return {
-    ETCDCTL_CACERT: written("ca.crt", ca),
-    ETCDCTL_CERT: written("tls.crt", cert),
-    ETCDCTL_KEY: written("tls.key", key),
+    ETCDCTL_CACERT: writePrivateFile("ca.crt", ca),
+    ETCDCTL_CERT: writePrivateFile("tls.crt", cert),
+    ETCDCTL_KEY: writePrivateFile("tls.key", key),
   };
 }
 

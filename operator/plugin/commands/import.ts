@@ -5,7 +5,7 @@ import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
 import { CLUSTER_NAME_MAX } from "../../types/etcd-cluster.ts";
 import { ENDPOINT_PATTERN } from "../../types/external-schema.ts";
 import { API_VERSION } from "../../types/kind.ts";
-import { changeCommand, makeChange, timedName, type ChangeFlags } from "../change.ts";
+import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore } from "../choose-store.ts";
 import type { Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -15,7 +15,8 @@ import { backupProgress } from "./backup.ts";
 import { RESTORE_NAME_MAX, restoreProgress } from "./restore.ts";
 
 const SOURCE_SUFFIX = "-source";
-const TLS_FLAGS = "This command sets those fields with --tls-secret, --source-server-name and --source-skip-verify";
+const TLS_FLAGS_ADVICE =
+  "This command sets those fields with --tls-secret, --source-server-name and --source-skip-verify";
 
 interface Flags extends ChangeFlags {
   readonly endpoints: readonly string[];
@@ -63,24 +64,26 @@ export function addImport(program: Command, open: OpenSession): void {
         "whether the new cluster takes plain clients (default: Optional if the etcd does)",
       ).choices(["Optional", "Required"]),
     );
-  changeCommand(command).action(async (name: string, flags: Flags) => importCluster(await open(), name, flags));
+  addChangeFlags(command).action(async (name: string, flags: Flags) => importCluster(await open(), name, flags));
 }
 
 /** As etcdctl does, it takes an endpoint without a scheme for a plain one. */
-function parseEndpoints(text: string, earlier: readonly string[] = []): readonly string[] {
-  const endpoints = text.split(",").map((each) => (each.includes("://") ? each.trim() : `http://${each.trim()}`));
-  if (endpoints.every((each) => new RegExp(ENDPOINT_PATTERN).test(each))) return [...earlier, ...endpoints];
+function parseEndpoints(text: string, previous: readonly string[] = []): readonly string[] {
+  const endpoints = text
+    .split(",")
+    .map((endpoint) => (endpoint.includes("://") ? endpoint.trim() : `http://${endpoint.trim()}`));
+  if (endpoints.every((endpoint) => new RegExp(ENDPOINT_PATTERN).test(endpoint))) return [...previous, ...endpoints];
   throw new InvalidArgumentError("Use URLs with a port, such as http://etcd.shop.svc:2379.");
 }
 
-function parseNamespaces(text: string, earlier: readonly string[] = []): readonly string[] {
-  const names = text.split(",").map((each) => each.trim());
-  if (names.every((each) => /^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$/.test(each))) return [...earlier, ...names];
+function parseNamespaces(text: string, previous: readonly string[] = []): readonly string[] {
+  const names = text.split(",").map((name) => name.trim());
+  if (names.every((name) => /^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$/.test(name))) return [...previous, ...names];
   throw new InvalidArgumentError("Use the names of namespaces, such as web,jobs, or '*'.");
 }
 
 /** `spec.access.clients` replaces the default, so the list also names the cluster's own namespace. */
-function clientsIn(namespaces: readonly string[]): readonly AccessPeer[] {
+function accessPeersFor(namespaces: readonly string[]): readonly AccessPeer[] {
   if (namespaces.includes("*")) return [{ namespaceSelector: {} }];
   const matchExpressions = [
     { key: "kubernetes.io/metadata.name", operator: "In", values: [...new Set(namespaces)] },
@@ -88,7 +91,7 @@ function clientsIn(namespaces: readonly string[]): readonly AccessPeer[] {
   return [{ podSelector: {} }, { namespaceSelector: { matchExpressions } }];
 }
 
-function externalOf(flags: Flags): object {
+function buildExternalSpec(flags: Flags): object {
   const { endpoints, tlsSecret, sourceServerName, sourceSkipVerify, userSecret, passwordKey } = flags;
   if (
     (tlsSecret ?? sourceServerName ?? sourceSkipVerify) !== undefined &&
@@ -111,14 +114,14 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
     throw new PluginError(`the EtcdCluster ${name} exists, and an import creates a new cluster: choose another name`);
   const { endpoints, clientNamespaces } = flags;
   const source = name.slice(0, CLUSTER_NAME_MAX - SOURCE_SUFFIX.length) + SOURCE_SUFFIX;
-  const external = externalOf(flags);
+  const external = buildExternalSpec(flags);
   const storeRef = { name: await chooseStore(session, source, flags.store) };
   const [backup, restore] = [
-    session.key(timedName(source, BACKUP_NAME_MAX)),
-    session.key(timedName(name, RESTORE_NAME_MAX)),
+    session.key(timestampedName(source, BACKUP_NAME_MAX)),
+    session.key(timestampedName(name, RESTORE_NAME_MAX)),
   ];
   const mode = flags.tlsMode ?? (endpoints.some((url) => url.startsWith("http:")) ? "Optional" : "Required");
-  const access = clientNamespaces && { clients: clientsIn(clientNamespaces) };
+  const access = clientNamespaces && { clients: accessPeersFor(clientNamespaces) };
   const template = { ...restoreTemplate(undefined, undefined, flags.size), tls: { mode }, access };
   if (!access)
     session.note(
@@ -138,23 +141,23 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
       object: { apiVersion: API_VERSION, kind: kind.kind, ...rest },
     })),
     progress: async (): Promise<Progress> => {
-      const taken = await session.client.get(backupKind, backup);
-      const ofBackup = backupProgress(taken);
-      if (ofBackup.state === "Failed" && ofBackup.message.includes("tlsServerName"))
-        return { state: "Failed", message: `${ofBackup.message}. ${TLS_FLAGS}` };
-      if (ofBackup.state !== "Done") return ofBackup;
-      const ofRestore = restoreProgress(await session.client.get(restoreKind, restore));
-      return ofRestore.state === "Done"
-        ? { state: "Done", message: `${ofRestore.message}\n${laterWrites(taken)}` }
-        : ofRestore;
+      const currentBackup = await session.client.get(backupKind, backup);
+      const backupState = backupProgress(currentBackup);
+      if (backupState.state === "Failed" && backupState.message.includes("tlsServerName"))
+        return { state: "Failed", message: `${backupState.message}. ${TLS_FLAGS_ADVICE}` };
+      if (backupState.state !== "Done") return backupState;
+      const restoreState = restoreProgress(await session.client.get(restoreKind, restore));
+      return restoreState.state === "Done"
+        ? { state: "Done", message: `${restoreState.message}\n${describeLaterWrites(currentBackup)}` }
+        : restoreState;
     },
   });
 }
 
-function laterWrites({ status: { revision = 0, sourceRevision } = {} }: EtcdBackup): string {
-  const compare = `If "etcdctl endpoint status" shows a revision above ${String(revision)} on the source, those writes are missing.`;
-  if (sourceRevision === undefined) return `warning: the source did not respond after the snapshot. ${compare}`;
-  if (sourceRevision <= revision) return `The source was not written to during the backup. ${compare}`;
-  const moved = `the source went from revision ${String(revision)} to ${String(sourceRevision)} during the backup`;
-  return `warning: ${moved}, and the new cluster lacks those writes. Stop the writers, and import again under another name.`;
+function describeLaterWrites({ status: { revision = 0, sourceRevision } = {} }: EtcdBackup): string {
+  const checkAdvice = `If "etcdctl endpoint status" shows a revision above ${String(revision)} on the source, those writes are missing.`;
+  if (sourceRevision === undefined) return `warning: the source did not respond after the snapshot. ${checkAdvice}`;
+  if (sourceRevision <= revision) return `The source was not written to during the backup. ${checkAdvice}`;
+  const revisionChange = `the source went from revision ${String(revision)} to ${String(sourceRevision)} during the backup`;
+  return `warning: ${revisionChange}, and the new cluster lacks those writes. Stop the writers, and import again under another name.`;
 }

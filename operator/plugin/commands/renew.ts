@@ -3,8 +3,8 @@ import { claimKind } from "../../kube/kinds.ts";
 import { isRenewalRequested } from "../../resources/volume-renewal.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS } from "../../types/names.ts";
-import { changeCommand, makeChange, type ChangeFlags, type Write } from "../change.ts";
-import { clusterProgress, requireActive, rereadCluster, withdrawn } from "../follow.ts";
+import { addChangeFlags, makeChange, type ChangeFlags, type Write } from "../change.ts";
+import { clusterProgress, requireActive, rereadCluster, canceledProgress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 
@@ -22,12 +22,12 @@ export function addRenew(program: Command, open: OpenSession): void {
     .argument("<cluster>")
     .argument("[pods...]", "the members to renew (default: all)")
     .option("--cancel", "withdraw the request for the members that have not been renewed yet");
-  changeCommand(command).action(async (name: string, pods: readonly string[], flags: Flags) => {
+  addChangeFlags(command).action(async (name: string, pods: readonly string[], flags: Flags) => {
     const session = await open();
     const cluster = await session.cluster(name);
-    const claims = chosenClaims(await claimsOf(session, cluster), pods);
+    const claims = selectClaims(await listClaims(session, cluster), pods);
     if (flags.cancel) {
-      const writes = claims.map((claim) => annotated(claim, undefined));
+      const writes = claims.map((claim) => renewAnnotationWrite(claim, undefined));
       return makeChange(session, flags, {
         writes,
         progress: () => Promise.resolve({ state: "Done", message: CANCELED }),
@@ -39,21 +39,24 @@ export function addRenew(program: Command, open: OpenSession): void {
         `a renewal needs three members: run "kubectl scale etcdcluster ${name} --replicas=3" first`,
       );
     const names = claims.map(({ metadata }) => metadata.name).join(", ");
-    const former = new Set(claims.map(({ metadata }) => metadata.uid));
+    const originalUids = new Set(claims.map(({ metadata }) => metadata.uid));
     await makeChange(session, flags, {
-      writes: claims.map((claim) => annotated(claim, "true")),
+      writes: claims.map((claim) => renewAnnotationWrite(claim, "true")),
       loss:
         `This deletes ${names}, one at a time. Each member gets its data again from the others, so no write is lost.\n` +
         `Meanwhile ${name} has one member fewer${cluster.spec.replicas === 3 ? ", and tolerates no failure" : ""}.`,
       progress: async () => {
-        const now = await rereadCluster(session, cluster);
-        const current = await claimsOf(session, cluster);
-        const left = current.filter(({ metadata }) => former.has(metadata.uid));
-        const kept = left.filter((claim) => !isRenewalRequested(claim) && !claim.metadata.deletionTimestamp);
-        if (kept.length > 0)
-          return withdrawn(now, `the renewal of ${kept.map(({ metadata }) => metadata.name).join(", ")} was canceled`);
+        const currentCluster = await rereadCluster(session, cluster);
+        const current = await listClaims(session, cluster);
+        const remaining = current.filter(({ metadata }) => originalUids.has(metadata.uid));
+        const canceled = remaining.filter((claim) => !isRenewalRequested(claim) && !claim.metadata.deletionTimestamp);
+        if (canceled.length > 0)
+          return canceledProgress(
+            currentCluster,
+            `the renewal of ${canceled.map(({ metadata }) => metadata.name).join(", ")} was canceled`,
+          );
         const result = renewalResult(claims, current);
-        return clusterProgress(now, ["RenewalBlocked"], result);
+        return clusterProgress(currentCluster, ["RenewalBlocked"], result);
       },
     });
   });
@@ -73,23 +76,23 @@ export function renewalResult(chosen: readonly Claim[], current: readonly Claim[
   return deleted.length > 0 ? `${result}; a scale-down deleted ${deleted.join(", ")}` : result;
 }
 
-function claimsOf(session: Session, { metadata }: EtcdCluster): Promise<readonly Claim[]> {
+function listClaims(session: Session, { metadata }: EtcdCluster): Promise<readonly Claim[]> {
   return session.list(claimKind, { [LABELS.clusterUid]: metadata.uid });
 }
 
-function chosenClaims(claims: readonly Claim[], pods: readonly string[]): readonly Claim[] {
+function selectClaims(claims: readonly Claim[], pods: readonly string[]): readonly Claim[] {
   if (claims.length === 0) throw new PluginError("the cluster has no PVCs yet: wait until it is Ready");
-  const podOf = ({ metadata }: Claim): string => metadata.name.slice("data-".length);
-  const unknown = pods.find((pod) => !claims.some((claim) => podOf(claim) === pod));
+  const podName = ({ metadata }: Claim): string => metadata.name.slice("data-".length);
+  const unknown = pods.find((pod) => !claims.some((claim) => podName(claim) === pod));
   if (unknown !== undefined)
-    throw new PluginError(`${unknown} is no member: name any of ${claims.map(podOf).join(", ")}`);
-  return claims.filter((claim) => pods.length === 0 || pods.includes(podOf(claim)));
+    throw new PluginError(`${unknown} is no member: name any of ${claims.map(podName).join(", ")}`);
+  return claims.filter((claim) => pods.length === 0 || pods.includes(podName(claim)));
 }
 
 /** In a merge patch, null removes the annotation. The UID keeps the patch from reaching a newer claim of that name. */
-function annotated(claim: Claim, value: string | undefined): Write {
+function renewAnnotationWrite(claim: Claim, value: string | undefined): Write {
   const { metadata } = claim;
-  const { [ANNOTATIONS.renew]: _before, ...others } = metadata.annotations ?? {};
+  const { [ANNOTATIONS.renew]: _previous, ...others } = metadata.annotations ?? {};
   const annotations = { ...others, ...(value !== undefined && { [ANNOTATIONS.renew]: value }) };
   const object = { ...claim, metadata: { ...metadata, annotations } };
   return {

@@ -1,13 +1,13 @@
 import type { Command } from "commander";
 import { statefulSetKind } from "../../kube/kinds.ts";
-import { RESTARTS_WAIT } from "../../types/condition-reason.ts";
+import { RESTARTS_DELAYED_TEXT } from "../../types/condition-reason.ts";
 import { findCondition } from "../../types/condition.ts";
 import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
-import { changeCommand, makeChange, type ChangeFlags } from "../change.ts";
-import { clusterProgress, requireActive, rereadCluster, withdrawn } from "../follow.ts";
+import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";
+import { clusterProgress, requireActive, rereadCluster, canceledProgress } from "../follow.ts";
 import type { OpenSession } from "../session.ts";
 
-const FAILURES = ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"] as const;
+const FAILURE_REASONS = ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"] as const;
 
 /** `kubectl kvorum restart CLUSTER`. It writes what `kubectl rollout restart` writes, and the operator restarts the pods. */
 export function addRestart(program: Command, open: OpenSession): void {
@@ -15,7 +15,7 @@ export function addRestart(program: Command, open: OpenSession): void {
     .command("restart")
     .description("restart the members one at a time, the leader last")
     .argument("<cluster>");
-  changeCommand(command).action(async (name: string, flags: ChangeFlags) => {
+  addChangeFlags(command).action(async (name: string, flags: ChangeFlags) => {
     const session = await open();
     const cluster = await session.cluster(name);
     requireActive(cluster);
@@ -24,18 +24,19 @@ export function addRestart(program: Command, open: OpenSession): void {
     const requestedAt = new Date().toISOString();
     const annotations = { [ANNOTATIONS.restartedAt]: requestedAt };
     Object.assign(object.spec?.template.metadata?.annotations ?? {}, annotations);
-    const former = new Set((await session.pods(name)).map(({ metadata }) => metadata.uid));
+    const originalUids = new Set((await session.pods(name)).map(({ metadata }) => metadata.uid));
     await makeChange(session, flags, {
       writes: [{ kind: statefulSetKind, object, patch: { spec: { template: { metadata: { annotations } } } } }],
       progress: async () => {
-        const now = await rereadCluster(session, cluster);
-        const set = await session.client.find(statefulSetKind, session.key(object.metadata.name));
-        const isDone = (await session.pods(name)).every(({ metadata }) => !former.has(metadata.uid));
-        if (!isDone && set?.spec?.template.metadata?.annotations?.[ANNOTATIONS.restartedAt] !== requestedAt)
-          return withdrawn(now, "the restart was undone, or replaced by a later one");
+        const current = await rereadCluster(session, cluster);
+        const statefulSet = await session.client.find(statefulSetKind, session.key(object.metadata.name));
+        const isDone = (await session.pods(name)).every(({ metadata }) => !originalUids.has(metadata.uid));
+        if (!isDone && statefulSet?.spec?.template.metadata?.annotations?.[ANNOTATIONS.restartedAt] !== requestedAt)
+          return canceledProgress(current, "the restart was undone, or replaced by a later one");
         const result = isDone ? `all members of ${name} have restarted` : undefined;
-        const isHeld = !isDone && findCondition(now.status?.conditions, "Ready")?.message.includes(RESTARTS_WAIT);
-        return clusterProgress(now, isHeld ? [...FAILURES, "ExpansionStalled"] : FAILURES, result);
+        const isDelayed =
+          !isDone && findCondition(current.status?.conditions, "Ready")?.message.includes(RESTARTS_DELAYED_TEXT);
+        return clusterProgress(current, isDelayed ? [...FAILURE_REASONS, "ExpansionStalled"] : FAILURE_REASONS, result);
       },
     });
   });

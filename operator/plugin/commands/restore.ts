@@ -6,12 +6,12 @@ import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/etcd-cluster.ts"
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { finalBackupName } from "../../types/names.ts";
-import { changeCommand, makeChange, timedName, type ChangeFlags, type Write } from "../change.ts";
+import { addChangeFlags, makeChange, timestampedName, type ChangeFlags, type Write } from "../change.ts";
 import { chooseStore } from "../choose-store.ts";
-import { NOT_SEEN, requireActive, type Progress } from "../follow.ts";
+import { WAITING_FOR_OPERATOR, requireActive, type Progress } from "../follow.ts";
 import { relativeTime } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
-import { parsePoint, pointText, type PointInTime } from "../point-in-time.ts";
+import { parsePoint, describePoint, type PointInTime } from "../point-in-time.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 
@@ -58,7 +58,7 @@ export function addRestore(program: Command, open: OpenSession): void {
     .option("--into <name>", `the name of the new cluster (default: CLUSTER${SUFFIX})`)
     .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
     .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
-  changeCommand(command).action(async (name: string, flags: Flags) => restore(await open(), name, flags));
+  addChangeFlags(command).action(async (name: string, flags: Flags) => restore(await open(), name, flags));
 }
 
 async function restore(session: Session, name: string, flags: Flags): Promise<void> {
@@ -67,24 +67,24 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   const replaced = flags.inPlace && (await session.cluster(name));
   if (replaced) requireActive(replaced);
   const backup = await chooseBackup(session, name, flags);
-  const { source, writes } = await sourceOf(session, name, flags, backup);
+  const { source, writes } = await buildRestoreSource(session, name, flags, backup);
   const target = replaced
     ? { clusterName: name, inPlace: true }
     : {
-        clusterName: await newName(session, name, flags.into),
-        template: restoreTemplate(await originalOf(session, name, flags), backup, flags.size),
+        clusterName: await chooseClusterName(session, name, flags.into),
+        template: restoreTemplate(await findOriginalCluster(session, name, flags), backup, flags.size),
       };
-  const metadata = session.key(timedName(target.clusterName, RESTORE_NAME_MAX));
+  const metadata = session.key(timestampedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
   await makeChange(session, flags, {
     writes: [...writes, { kind: restoreKind, object }],
-    ...(replaced && { loss: lossOf(replaced, flags.to ?? backup) }),
+    ...(replaced && { loss: describeDataLoss(replaced, flags.to ?? backup) }),
     progress: async () => withFlagAdvice(restoreProgress(await session.client.get(restoreKind, metadata))),
   });
 }
 
 /** The cluster that was backed up, if it still exists and the user may read it. */
-async function originalOf(session: Session, name: string, flags: Flags): Promise<EtcdCluster | undefined> {
+async function findOriginalCluster(session: Session, name: string, flags: Flags): Promise<EtcdCluster | undefined> {
   const { sourceNamespace: namespace = session.namespace, sourceUid } = flags;
   const cluster = await session.client.find(clusterKind, { namespace, name }).catch((error: unknown) => {
     if (namespace === session.namespace || !isFault(error, "Forbidden")) throw error;
@@ -95,13 +95,13 @@ async function originalOf(session: Session, name: string, flags: Flags): Promise
 
 /** The operator names the objects' fields as the remedy, and this command sets those fields from its flags. */
 function withFlagAdvice({ state, message }: Progress): Progress {
-  const namesSource = state === "Failed" && /fromArchive|clusterUID|check namespace/.test(message);
+  const mentionsSource = state === "Failed" && /fromArchive|clusterUID|check namespace/.test(message);
   const flags = "This command names the source with --source-namespace, --source-uid and --source-cluster-id";
-  return { state, message: namesSource ? `${message}. ${flags}` : message };
+  return { state, message: mentionsSource ? `${message}. ${flags}` : message };
 }
 
 /** A point in time is first rebuilt as an EtcdBackup, which the EtcdRestore waits for. */
-async function sourceOf(
+async function buildRestoreSource(
   session: Session,
   cluster: string,
   { to, store, sourceNamespace: namespace, sourceUid: clusterUID, sourceClusterId: clusterID }: Flags,
@@ -110,7 +110,7 @@ async function sourceOf(
   if (backup && !to) return { source: { backupRef: { name: backup.metadata.name } }, writes: [] };
   const storeRef = { name: await chooseStore(session, cluster, store) };
   if (!to) return { source: { latest: { storeRef, clusterName: cluster, namespace, clusterUID } }, writes: [] };
-  const metadata = session.key(timedName(`${cluster}-rebuilt`, BACKUP_NAME_MAX));
+  const metadata = session.key(timestampedName(`${cluster}-rebuilt`, BACKUP_NAME_MAX));
   const spec = { clusterRef: { name: cluster }, storeRef, fromArchive: { ...to, namespace, clusterUID, clusterID } };
   const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
   return { source: { backupRef: { name: metadata.name } }, writes: [{ kind: backupKind, object }] };
@@ -139,34 +139,37 @@ function hasEveryWrite({ metadata, spec, status }: EtcdBackup): boolean {
   return spec.member === undefined || (isFinal && status?.logTrouble === undefined);
 }
 
-async function newName(session: Session, original: string, into: string | undefined): Promise<string> {
+async function chooseClusterName(session: Session, original: string, into: string | undefined): Promise<string> {
   const name = into ?? original.slice(0, CLUSTER_NAME_MAX - SUFFIX.length) + SUFFIX;
   if (await session.client.find(clusterKind, session.key(name)))
     throw new PluginError(`the EtcdCluster ${name} exists: choose another name with --into, or pass --in-place`);
   return name;
 }
 
-function lossOf({ metadata: { name }, status }: EtcdCluster, backup: EtcdBackup | PointInTime | undefined): string {
+function describeDataLoss(
+  { metadata: { name }, status }: EtcdCluster,
+  backup: EtcdBackup | PointInTime | undefined,
+): string {
   const outage = `${name} is unavailable during the restore.`;
   if (backup && !("spec" in backup))
-    return `This returns ${name} to ${pointText(backup)}. Every later write is lost. ${outage}`;
+    return `This returns ${name} to ${describePoint(backup)}. Every later write is lost. ${outage}`;
   if (!backup)
     return `This replaces the data of ${name} with the store's newest backup. Every later write is lost. ${outage}`;
   const { revision = 0, startedAt = "", clusterID } = backup.status ?? {};
-  const from = backup.spec.clusterRef.name;
-  const what = `EtcdBackup ${backup.metadata.name} of ${from}, taken at ${startedAt} (${relativeTime(startedAt, Date.now())})`;
-  const newer = (status?.highestRevision ?? 0) - revision;
+  const sourceCluster = backup.spec.clusterRef.name;
+  const backupDescription = `EtcdBackup ${backup.metadata.name} of ${sourceCluster}, taken at ${startedAt} (${relativeTime(startedAt, Date.now())})`;
+  const newerRevisions = (status?.highestRevision ?? 0) - revision;
   const lost =
     clusterID === status?.clusterID
-      ? `Every write after revision ${String(revision)} is lost${newer > 0 ? ` (at least ${String(newer)} revisions)` : ""}.`
+      ? `Every write after revision ${String(revision)} is lost${newerRevisions > 0 ? ` (at least ${String(newerRevisions)} revisions)` : ""}.`
       : "All current data is lost, because the backup has another cluster ID.";
-  return `This replaces the data of ${name} with ${what}. ${lost} ${outage}`;
+  return `This replaces the data of ${name} with ${backupDescription}. ${lost} ${outage}`;
 }
 
 /** How far an EtcdRestore is. */
 export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
   const { phase, message = "", restoredRevision = 0 } = status;
-  if (phase === undefined) return { state: "Running", message: NOT_SEEN };
+  if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
   if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
   // The status may have further sentences, about the data that an in-place restore has replaced.

@@ -4,9 +4,9 @@ import { isFault } from "../../kube/kube-error.ts";
 import { backupScheduleKind } from "../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { scrapeMembers } from "../members/member-metrics.ts";
-import { outputOption, serialized, type OutputFormat } from "../output.ts";
+import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import type { OpenSession, Session } from "../session.ts";
-import { clusterSummary, type StatusFacts } from "../status/cluster-summary.ts";
+import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
 import { statusText, type Paint } from "../status/status-text.ts";
 
 /** `kubectl kvorum status CLUSTER`. It reads no Secret. */
@@ -18,21 +18,21 @@ export function addStatus(program: Command, open: OpenSession): void {
     .addOption(outputOption())
     .action(async (name: string, { output }: { readonly output?: OutputFormat }) => {
       const session = await open();
-      const facts = await statusFacts(session, await session.cluster(name));
-      const summary = clusterSummary(facts);
+      const inputs = await collectStatusInputs(session, await session.cluster(name));
+      const summary = clusterSummary(inputs);
       const { stdout } = session.streams;
       // styleText adds no colour unless the stream is a terminal that supports it.
       const paint: Paint = (style, text) => styleText(style, text, { stream: stdout });
-      stdout.write(output ? serialized(summary, output) : statusText(summary, facts.nowMs, paint));
+      stdout.write(output ? serialize(summary, output) : statusText(summary, inputs.nowMs, paint));
     });
 }
 
 /** Gathers what the summary is made of. Only the EtcdCluster is essential, so a user with fewer permissions sees less. */
-export async function statusFacts(session: Session, cluster: EtcdCluster): Promise<StatusFacts> {
+export async function collectStatusInputs(session: Session, cluster: EtcdCluster): Promise<StatusInputs> {
   const { name } = cluster.metadata;
   const [pods, schedules] = await Promise.all([
-    session.pods(name).catch(unlessForbidden),
-    session.list(backupScheduleKind).catch(unlessForbidden),
+    session.pods(name).catch(ignoreForbidden),
+    session.list(backupScheduleKind).catch(ignoreForbidden),
   ]);
   return {
     cluster,
@@ -43,6 +43,6 @@ export async function statusFacts(session: Session, cluster: EtcdCluster): Promi
   };
 }
 
-function unlessForbidden(error: unknown): undefined {
+function ignoreForbidden(error: unknown): undefined {
   if (!isFault(error, "Forbidden")) throw error;
 }

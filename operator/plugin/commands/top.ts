@@ -1,15 +1,15 @@
 import { Option, type Command } from "commander";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { parseDuration, parsePositive } from "../flag-values.ts";
-import { accessCommand, loginAdvice, type AccessFlags } from "../members/client-access.ts";
+import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
-import { bytesText, outputOption, serialized, table, type OutputFormat } from "../output.ts";
+import { formatBytes, outputOption, serialize, formatTable, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { measureUsage } from "../top/measure-usage.ts";
 import type { PrefixUsage } from "../top/prefix-tally.ts";
 
-const PROGRESS_EVERY_MS = 2000;
+const PROGRESS_INTERVAL_MS = 2000;
 
 interface Flags extends AccessFlags {
   readonly prefix: string;
@@ -34,7 +34,7 @@ export function addTop(program: Command, open: OpenSession): void {
     .addOption(new Option("--sort-by <column>", "the order").choices(["bytes", "keys", "writes"]).default("bytes"))
     .option("--limit <n>", "how many prefixes to show", parsePositive, 20)
     .addOption(outputOption());
-  accessCommand(command).action(async (name: string, flags: Flags) => {
+  addAccessFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
     const usage = await measure(session, await session.cluster(name), flags);
     const shown = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
@@ -42,13 +42,13 @@ export function addTop(program: Command, open: OpenSession): void {
     const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
     const seconds = flags.duration / 1000;
     const cells = ({ prefix, keys, bytes, writes }: PrefixUsage): readonly string[] => {
-      return [prefix, String(keys), bytesText(bytes), seconds > 0 ? (writes / seconds).toFixed(1) : "-"];
+      return [prefix, String(keys), formatBytes(bytes), seconds > 0 ? (writes / seconds).toFixed(1) : "-"];
     };
     const label = shown.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
     session.streams.stdout.write(
       flags.output
-        ? serialized({ seconds, prefixes: shown, total }, flags.output)
-        : table([["PREFIX", "KEYS", "BYTES", "WRITES/S"], ...[...shown, { prefix: label, ...total }].map(cells)]),
+        ? serialize({ seconds, prefixes: shown, total }, flags.output)
+        : formatTable([["PREFIX", "KEYS", "BYTES", "WRITES/S"], ...[...shown, { prefix: label, ...total }].map(cells)]),
     );
   });
 }
@@ -57,10 +57,10 @@ async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Pr
   using cleanUp = new DisposableStack();
   const client = await etcdClient(session, cluster, flags, cleanUp);
   let shownMs = performance.now();
-  const onProgress = (readKeys: number, allKeys: number): void => {
-    if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
+  const onProgress = (readKeys: number, totalKeys: number): void => {
+    if (performance.now() - shownMs < PROGRESS_INTERVAL_MS) return;
     shownMs = performance.now();
-    session.note(`read ${String(readKeys)} of ${String(allKeys)} keys`);
+    session.note(`read ${String(readKeys)} of ${String(totalKeys)} keys`);
   };
   if (flags.duration > 0) session.note(`counting writes for ${String(flags.duration / 1000)}s`);
   try {

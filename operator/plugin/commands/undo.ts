@@ -1,16 +1,16 @@
 import { Option, type Command } from "commander";
 import type { Client } from "../../../server/client/client.ts";
-import { accessCommand, loginAdvice, type AccessFlags } from "../members/client-access.ts";
+import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
 import { prefixRange } from "../members/key-pages.ts";
-import { bytesText, outputOption, printable, serialized, type OutputFormat } from "../output.ts";
+import { formatBytes, outputOption, printable, serialize, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, type PointInTime } from "../point-in-time.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { revisionAt } from "../undo/revision-at.ts";
-import { differences, GuardedWriter, type Difference, type Past } from "../undo/undo-prefix.ts";
+import { differences, GuardedWriter, type Difference, type PastSource } from "../undo/undo-prefix.ts";
 
-const FIRST_READ_LIMIT_MS = 60_000;
+const FIRST_READ_TIMEOUT_MS = 60_000;
 
 interface Flags extends AccessFlags {
   readonly prefix: string;
@@ -41,27 +41,28 @@ export function addUndo(program: Command, open: OpenSession): void {
     .option("--overwrite", "also give changed keys their earlier values")
     .option("--apply", "write the keys; without it, only print the difference")
     .addOption(outputOption());
-  accessCommand(command).action(async (name: string, flags: Flags) => undo(await open(), name, flags));
+  addAccessFlags(command).action(async (name: string, flags: Flags) => undo(await open(), name, flags));
 }
 
 async function undo(session: Session, name: string, flags: Flags): Promise<void> {
   if (flags.from === undefined && (flags.fromAsRoot || flags.fromSecret !== undefined))
     throw new PluginError("--from-as-root and --from-secret need --from: name the other cluster, or remove them");
   const cluster = await session.cluster(name);
-  const revision = flags.from === undefined ? await revisionOf(session, name, flags.to) : 0;
+  const revision = flags.from === undefined ? await resolveRevision(session, name, flags.to) : 0;
   using cleanUp = new DisposableStack();
   const present = await etcdClient(session, cluster, flags, cleanUp);
   const client = flags.from === undefined ? present : await sourceClient(session, flags.from, flags, cleanUp);
   const writer = new GuardedWriter(present);
   try {
-    await compare(session, flags, { client, revision }, { present, writer });
+    await compareAndRestore(session, flags, { client, revision }, { present, writer });
   } catch (error) {
     const { message } = error as Error;
-    const done = writer.written > 0 ? ` ${String(writer.written)} keys were written, and a repeat skips them.` : "";
+    const partialWriteNote =
+      writer.written > 0 ? ` ${String(writer.written)} keys were written, and a repeat skips them.` : "";
     const advice = message.includes("compacted")
       ? `restore it first with "kubectl kvorum restore ${name} --to ${String(revision)} --into past", and then pass --from past`
       : (loginAdvice(cluster, flags) ?? `see "kubectl kvorum status ${name}"`);
-    throw new PluginError(`${message}; ${advice}.${done}`, { cause: error });
+    throw new PluginError(`${message}; ${advice}.${partialWriteNote}`, { cause: error });
   }
 }
 
@@ -80,7 +81,7 @@ async function sourceClient(session: Session, name: string, flags: Flags, cleanU
   const source = await session.cluster(name);
   const client = await etcdClient(session, source, access, cleanUp);
   try {
-    await client.kv.range({ ...prefixRange(prefix), countOnly: true }, { timeoutMs: FIRST_READ_LIMIT_MS });
+    await client.kv.range({ ...prefixRange(prefix), countOnly: true }, { timeoutMs: FIRST_READ_TIMEOUT_MS });
   } catch (error) {
     const advice = loginAdvice(source, access) ?? `see "kubectl kvorum status ${name}"`;
     throw new PluginError(`cannot read ${name}: ${(error as Error).message}; ${advice}`, { cause: error });
@@ -88,7 +89,7 @@ async function sourceClient(session: Session, name: string, flags: Flags, cleanU
   return client;
 }
 
-async function revisionOf(session: Session, cluster: string, to: PointInTime | undefined): Promise<number> {
+async function resolveRevision(session: Session, cluster: string, to: PointInTime | undefined): Promise<number> {
   if (to?.revision !== undefined) return to.revision;
   if (to?.time === undefined) throw new PluginError("pass --to with a time, a duration or a revision, or pass --from");
   const revision = await revisionAt(session, cluster, to.time);
@@ -96,22 +97,22 @@ async function revisionOf(session: Session, cluster: string, to: PointInTime | u
   return revision;
 }
 
-async function compare(
+async function compareAndRestore(
   session: Session,
   flags: Flags,
-  past: Past,
+  past: PastSource,
   { present, writer }: { readonly present: Client; readonly writer: GuardedWriter },
 ): Promise<void> {
   const { stdout } = session.streams;
   const keys: object[] = [];
   let count = 0;
   for await (const difference of differences(past, present, flags.prefix)) {
-    const skipped = whySkipped(difference, flags);
+    const skipped = skipReason(difference, flags);
     const [key, bytes, { kind }] = [printable(difference.past.key), difference.past.value.length, difference];
     if (flags.output) keys.push({ key, bytes, difference: kind, skipped: skipped !== undefined });
     else
       stdout.write(
-        `${skipped === undefined ? (kind === "Missing" ? "+" : "~") : " "} ${key} (${skipped ?? bytesText(bytes)})\n`,
+        `${skipped === undefined ? (kind === "Missing" ? "+" : "~") : " "} ${key} (${skipped ?? formatBytes(bytes)})\n`,
       );
     if (skipped !== undefined) continue;
     count++;
@@ -120,12 +121,12 @@ async function compare(
   await writer.flush();
   const overtaken = writer.overtaken.map(printable);
   for (const key of overtaken) session.note(`warning: ${key} was not written, because a client has just changed it`);
-  if (flags.output) return void stdout.write(serialized({ keys, written: writer.written, overtaken }, flags.output));
+  if (flags.output) return void stdout.write(serialize({ keys, written: writer.written, overtaken }, flags.output));
   const planned = count === 0 ? "Nothing to bring back." : `Pass --apply to write ${String(count)} keys.`;
   stdout.write(`${flags.apply && count > 0 ? `Wrote ${String(writer.written)} keys.` : planned}\n`);
 }
 
-function whySkipped({ kind }: Difference, { overwrite }: Flags): string | undefined {
+function skipReason({ kind }: Difference, { overwrite }: Flags): string | undefined {
   if (kind === "Leased") return "skipped, because it had a lease";
   return kind === "Changed" && !overwrite ? "changed; skipped without --overwrite" : undefined;
 }

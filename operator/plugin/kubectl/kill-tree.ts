@@ -9,10 +9,10 @@ export function killTree({ pid, exitCode, signalCode }: ChildProcess): void {
   const { stdout, error } = spawnSync("ps", ["-A", "-o", "pid=", "-o", "ppid="], { encoding: "utf8" });
   const rows = error ? [] : stdout.split("\n").map((line) => line.trim().split(/\s+/).map(Number));
   const tree = new Set([pid]);
-  for (const parent of tree) for (const [child, of] of rows) if (of === parent && child) tree.add(child);
-  for (const each of tree) {
+  for (const parent of tree) for (const [child, parentPid] of rows) if (parentPid === parent && child) tree.add(child);
+  for (const processId of tree) {
     try {
-      process.kill(each, "SIGKILL");
+      process.kill(processId, "SIGKILL");
     } catch (failure) {
       // The process has just exited, or a login helper runs as another user.
       if (!["ESRCH", "EPERM"].includes((failure as NodeJS.ErrnoException).code ?? "")) throw failure;

@@ -6,7 +6,7 @@ import { PluginError } from "../plugin-error.ts";
 import { kubectlFlags, type ConnectionFlags } from "./kubectl-flags.ts";
 
 const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
-const KUBECONFIG_BYTES_MAX = 64 * 2 ** 20;
+const MAX_KUBECONFIG_BYTES = 64 * 2 ** 20;
 
 /** What the chosen context of the kubeconfig names. */
 export interface KubectlContext {
@@ -27,13 +27,13 @@ export async function kubectlContext(flags: ConnectionFlags): Promise<KubectlCon
   if (!config) return undefined;
   const name = flags.context || config["current-context"];
   const contexts = config.contexts ?? [];
-  const context = contexts.find((each) => each.name === name)?.context;
+  const context = contexts.find((entry) => entry.name === name)?.context;
   if (name && !context) {
-    const known = contexts.map((each) => each.name).join(", ");
+    const known = contexts.map((entry) => entry.name).join(", ");
     throw new PluginError(`the kubeconfig has no context "${name}" (contexts: ${known || "none"})`);
   }
   return {
-    server: config.clusters?.find((each) => each.name === context?.cluster)?.cluster.server,
+    server: config.clusters?.find((entry) => entry.name === context?.cluster)?.cluster.server,
     namespace: context?.namespace || podNamespace(process.env, SERVICE_ACCOUNT),
   };
 }
@@ -50,7 +50,7 @@ export function podNamespace(environment: NodeJS.ProcessEnv, serviceAccount: str
 async function viewConfig(flags: ConnectionFlags): Promise<Kubeconfig | undefined> {
   const args = ["config", "view", "--output=json", ...kubectlFlags({ ...flags, context: "" })];
   try {
-    const { stdout } = await promisify(execFile)("kubectl", args, { maxBuffer: KUBECONFIG_BYTES_MAX });
+    const { stdout } = await promisify(execFile)("kubectl", args, { maxBuffer: MAX_KUBECONFIG_BYTES });
     return JSON.parse(stdout) as Kubeconfig;
   } catch (error) {
     const { code, stderr, message } = error as NodeJS.ErrnoException & { readonly stderr?: string };

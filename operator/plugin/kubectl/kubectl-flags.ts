@@ -9,8 +9,8 @@ export interface ConnectionFlags {
 
 /** The arguments that make a kubectl process use the same API server and identity as the plugin. */
 export function kubectlFlags({ kubeconfig, context, as, asGroup = [] }: ConnectionFlags): readonly string[] {
-  const single = Object.entries({ kubeconfig, context, as }).flatMap(([name, value]) =>
+  const singleValueFlags = Object.entries({ kubeconfig, context, as }).flatMap(([name, value]) =>
     value ? [`--${name}=${value}`] : [],
   );
-  return [...single, ...asGroup.map((group) => `--as-group=${group}`)];
+  return [...singleValueFlags, ...asGroup.map((group) => `--as-group=${group}`)];
 }

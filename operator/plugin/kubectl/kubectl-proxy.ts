@@ -13,9 +13,9 @@ import { killTree } from "./kill-tree.ts";
 import type { KubectlContext } from "./kubectl-context.ts";
 
 /** A socket's path has at most 104 bytes on macOS, and the plugin adds 26. */
-const FOLDER_BYTES_MAX = 70;
+const MAX_FOLDER_PATH_BYTES = 70;
 /** A login that takes longer is probably waiting for the user. */
-const QUIET_LOGIN_MS = 5000;
+const SLOW_LOGIN_MS = 5000;
 /** kubectl logs each failed request in this form. The response has the same text, and the plugin reports that. */
 const LOG_LINES = /^[EIW]\d{4} [\d:.]+ +\d+ \w+\.go:\d+\] .*\n/gm;
 
@@ -33,19 +33,19 @@ export class KubectlProxy implements Connection {
   readonly #agent: Agent;
   readonly #child: ChildProcessByStdio<null, Readable, Readable>;
   readonly #exited = new AbortController();
-  #isLoginAttended = false;
+  #isLoginInteractive = false;
 
   private constructor(flags: readonly string[], { server, namespace }: KubectlContext) {
     this.namespace = namespace;
-    const parent = Buffer.byteLength(tmpdir()) > FOLDER_BYTES_MAX ? "/tmp" : tmpdir();
+    const parent = Buffer.byteLength(tmpdir()) > MAX_FOLDER_PATH_BYTES ? "/tmp" : tmpdir();
     this.#folder = mkdtempSync(join(parent, "kubectl-kvorum-"));
     const options = { keepAlive: true, socketPath: join(this.#folder, "api") };
     this.#agent = new Agent(options);
     // Other commands of kubectl read a server without a scheme as plain HTTP, but the proxy does not.
     const scheme = server && !server.includes("://") ? [`--server=http://${server}`] : [];
-    const own = [`--unix-socket=${options.socketPath}`, "--disable-filter", "--append-server-path", ...scheme];
+    const proxyArgs = [`--unix-socket=${options.socketPath}`, "--disable-filter", "--append-server-path", ...scheme];
     // It stays in the plugin's process group, because a login helper may open the controlling terminal.
-    this.#child = spawn("kubectl", ["proxy", ...flags, ...own], { stdio: [kubectlInput(), "pipe", "pipe"] });
+    this.#child = spawn("kubectl", ["proxy", ...flags, ...proxyArgs], { stdio: [kubectlInput(), "pipe", "pipe"] });
     this.#child.once("exit", () => this.#exited.abort());
     process.on("exit", this.close);
   }
@@ -58,7 +58,7 @@ export class KubectlProxy implements Connection {
   ): Promise<KubectlProxy> {
     const proxy = new KubectlProxy(flags, context);
     try {
-      await proxy.#listening(stderr);
+      await proxy.#waitUntilListening(stderr);
       await proxy.#logIn(stderr);
       return proxy;
     } catch (error) {
@@ -68,8 +68,8 @@ export class KubectlProxy implements Connection {
   }
 
   /** Whether the login printed something or took long. Another kubectl process may then need the user too. */
-  get isLoginAttended(): boolean {
-    return this.#isLoginAttended;
+  get isLoginInteractive(): boolean {
+    return this.#isLoginInteractive;
   }
 
   credentials(): Promise<Credentials> {
@@ -89,20 +89,20 @@ export class KubectlProxy implements Connection {
   };
 
   /** Until kubectl listens, its standard error is kept as the reason for a failure. Afterwards it is shown. */
-  async #listening(stderr: NodeJS.WritableStream): Promise<void> {
+  async #waitUntilListening(stderr: NodeJS.WritableStream): Promise<void> {
     const child = this.#child;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const fail = (why: string): void =>
-      reject(new PluginError(`kubectl cannot connect: ${why}. Check --context and --kubeconfig`));
+    const fail = (reason: string): void =>
+      reject(new PluginError(`kubectl cannot connect: ${reason}. Check --context and --kubeconfig`));
     const show = (text: string): void => {
       const shown = text.replaceAll(LOG_LINES, "");
       if (shown === "") return;
-      this.#isLoginAttended = true;
+      this.#isLoginInteractive = true;
       stderr.write(shown);
     };
     let printed = "";
-    const keep = (text: string): void => void (printed += text);
-    child.stderr.setEncoding("utf8").on("data", keep);
+    const capture = (text: string): void => void (printed += text);
+    child.stderr.setEncoding("utf8").on("data", capture);
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       if (text.includes("Starting to serve")) return resolve();
       // For a user without credentials, kubectl asks here for a name and a password.
@@ -111,16 +111,16 @@ export class KubectlProxy implements Connection {
     child.once("error", ({ message }) => fail(message));
     child.once("close", () => fail(printed.trim().replace(/^error: /, "") || "kubectl proxy has exited"));
     await promise;
-    child.stderr.off("data", keep).on("data", show);
+    child.stderr.off("data", capture).on("data", show);
     show(printed);
   }
 
   /** kubectl logs in at the first request. That request has no time limit, because it may wait for the user. */
   async #logIn(stderr: NodeJS.WritableStream): Promise<void> {
     const timer = setTimeout(() => {
-      if (!this.#isLoginAttended) stderr.write("waiting for kubectl to log in and reach the API server\n");
-      this.#isLoginAttended = true;
-    }, QUIET_LOGIN_MS);
+      if (!this.#isLoginInteractive) stderr.write("waiting for kubectl to log in and reach the API server\n");
+      this.#isLoginInteractive = true;
+    }, SLOW_LOGIN_MS);
     const { status, text } = await getText(this, "/version", this.#exited.signal)
       .catch((error: unknown) => ({ status: 500, text: `kubectl proxy failed (${(error as Error).message})` }))
       .finally(() => clearTimeout(timer));

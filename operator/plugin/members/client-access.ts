@@ -32,7 +32,7 @@ export interface ClientAccess extends Disposable {
 }
 
 /** Adds the flags of `AccessFlags` to a command. */
-export function accessCommand(command: Command): Command {
+export function addAccessFlags(command: Command): Command {
   return command
     .option("--member <pod>", "connect only to this member")
     .option("--as-root", "use the operator's certificate, which is the user root")
@@ -44,8 +44,8 @@ export function accessCommand(command: Command): Command {
 
 /** Reads a certificate and forwards a port to each member. */
 export async function clientAccess(session: Session, cluster: EtcdCluster, flags: AccessFlags): Promise<ClientAccess> {
-  const pods = chosenPods(cluster, await session.pods(cluster.metadata.name), flags.member);
-  const certificate = await certificateOf(session, cluster, flags);
+  const pods = selectPods(cluster, await session.pods(cluster.metadata.name), flags.member);
+  const certificate = await readCertificate(session, cluster, flags);
   const forwards = await forwardPorts(session, pods, PORTS.client);
   if (forwards.open.length === 0) {
     forwards[Symbol.dispose]();
@@ -71,7 +71,7 @@ export function loginAdvice(
 }
 
 /** A pod that is not ready is used only if it is named, or if no pod is ready. */
-function chosenPods(
+function selectPods(
   cluster: EtcdCluster,
   pods: readonly MemberPod[],
   member: string | undefined,
@@ -82,11 +82,11 @@ function chosenPods(
     throw new PluginError(`${cluster.metadata.name} has no pod ${member}: set --member to a pod that "status" lists`);
   }
   const ready = pods.filter(({ status }) => isTrue(status?.conditions as never, "Ready"));
-  const leads = ({ metadata }: MemberPod): number => Number(metadata.name === cluster.status?.leader);
-  return (ready.length > 0 ? ready : pods).toSorted((a, b) => leads(a) - leads(b));
+  const leaderRank = ({ metadata }: MemberPod): number => Number(metadata.name === cluster.status?.leader);
+  return (ready.length > 0 ? ready : pods).toSorted((a, b) => leaderRank(a) - leaderRank(b));
 }
 
-async function certificateOf(
+async function readCertificate(
   session: Session,
   { metadata, status }: EtcdCluster,
   { asRoot, secret, flagPrefix = "--" }: AccessFlags,

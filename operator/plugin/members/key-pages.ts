@@ -4,8 +4,8 @@ import { prefixEnd } from "../../../server/client/key-range-end.ts";
 /** A page aims at this size. It starts small and at most doubles, because the next values may be much larger. */
 const PAGE_BYTES = 4 * 2 ** 20;
 const FIRST_PAGE_KEYS = 8;
-const PAGE_KEYS_MAX = 500;
-const PAGE_LIMIT_MS = 30_000;
+const MAX_PAGE_KEYS = 500;
+const PAGE_TIMEOUT_MS = 30_000;
 
 export type StoredKey = Awaited<ReturnType<Client["kv"]["range"]>>["kvs"][number];
 
@@ -21,18 +21,21 @@ export function prefixRange(prefix: string): KeyRange {
 }
 
 /** Reads a range page by page. Without a revision, each page has its own, so a compaction cannot end a long scan. */
-export async function* pages(
+export async function* readPages(
   client: Client,
   range: KeyRange & { readonly revision?: bigint; readonly serializable?: boolean },
 ): AsyncGenerator<readonly StoredKey[]> {
   let [key, limit] = [range.key, FIRST_PAGE_KEYS];
   for (;;) {
-    const { kvs, more } = await client.kv.range({ ...range, key, limit: BigInt(limit) }, { timeoutMs: PAGE_LIMIT_MS });
+    const { kvs, more } = await client.kv.range(
+      { ...range, key, limit: BigInt(limit) },
+      { timeoutMs: PAGE_TIMEOUT_MS },
+    );
     yield kvs;
     const last = kvs.at(-1);
     if (!more || !last) return;
     key = Buffer.concat([last.key, Uint8Array.of(0)]);
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-    limit = Math.min(2 * limit, PAGE_KEYS_MAX, Math.ceil((limit * PAGE_BYTES) / bytes));
+    limit = Math.min(2 * limit, MAX_PAGE_KEYS, Math.ceil((limit * PAGE_BYTES) / bytes));
   }
 }

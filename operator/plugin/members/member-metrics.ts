@@ -5,7 +5,7 @@ import { PORTS } from "../../types/names.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { forwardPorts } from "./port-forward.ts";
 
-const SCRAPE_LIMIT_MS = 5000;
+const SCRAPE_TIMEOUT_MS = 5000;
 
 /** The members' metrics in Prometheus' text format, by pod, and why any are missing. */
 export interface Scrapes {
@@ -35,7 +35,7 @@ export function gauge(metrics: string | undefined, name: string): number | undef
 
 function scrape(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(SCRAPE_LIMIT_MS);
+    const signal = AbortSignal.timeout(SCRAPE_TIMEOUT_MS);
     get({ host: "127.0.0.1", port, path: "/metrics", agent: false, signal }, (response) => {
       if (response.statusCode !== 200) reject(new Error(`HTTP status ${String(response.statusCode)}`));
       text(response).then(resolve, reject);

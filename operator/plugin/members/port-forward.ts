@@ -3,7 +3,7 @@ import { kubectlInput } from "../kubectl/kubectl-proxy.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { MemberPod, Session } from "../session.ts";
 
-const START_LIMIT_MS = 10_000;
+const START_TIMEOUT_MS = 10_000;
 
 /** A local port that leads to a port of one pod. */
 export interface Forward {
@@ -25,7 +25,7 @@ export async function forwardPorts(session: Session, pods: readonly MemberPod[],
   const stops: (() => void)[] = [];
   const stop = (): void => {
     process.off("exit", stop);
-    for (const each of stops) each();
+    for (const stopForward of stops) stopForward();
   };
   process.on("exit", stop);
   const running = pods.filter(({ metadata, status }) => status?.phase === "Running" && !metadata.deletionTimestamp);
@@ -33,13 +33,13 @@ export async function forwardPorts(session: Session, pods: readonly MemberPod[],
   for (const pod of running) {
     started.push(forward(session, pod, port, stops));
     // Each kubectl logs in for itself, and the user can answer only one at a time.
-    if (session.isLoginAttended) await Promise.allSettled(started);
+    if (session.isLoginInteractive) await Promise.allSettled(started);
   }
   const results = await Promise.allSettled(started);
   return {
     open: results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])),
     failures: [
-      ...new Set(results.flatMap((each) => (each.status === "rejected" ? [(each.reason as Error).message] : []))),
+      ...new Set(results.flatMap((result) => (result.status === "rejected" ? [(result.reason as Error).message] : []))),
     ],
     [Symbol.dispose]: stop,
   };
@@ -54,12 +54,15 @@ function forward(session: Session, pod: MemberPod, port: number, stops: (() => v
   });
   stops.push(() => killGroup(child));
   const { promise, resolve, reject } = Promise.withResolvers<Forward>();
-  const fail = (why: string): void => reject(new PluginError(`cannot forward a port to ${pod.metadata.name}: ${why}`));
-  const { isLoginAttended } = session;
-  const timer = isLoginAttended ? undefined : setTimeout(() => fail("kubectl did not connect in time"), START_LIMIT_MS);
+  const fail = (reason: string): void =>
+    reject(new PluginError(`cannot forward a port to ${pod.metadata.name}: ${reason}`));
+  const { isLoginInteractive } = session;
+  const timer = isLoginInteractive
+    ? undefined
+    : setTimeout(() => fail("kubectl did not connect in time"), START_TIMEOUT_MS);
   let lastError = "";
   const show = (data: Buffer): void => void session.streams.stderr.write(data);
-  if (isLoginAttended) child.stderr.on("data", show);
+  if (isLoginInteractive) child.stderr.on("data", show);
   child.stderr.on("data", (data: Buffer) => (lastError = data.toString().trim()));
   child.stdout.on("data", (data: Buffer) => {
     const local = /Forwarding from 127\.0\.0\.1:(\d+)/.exec(data.toString())?.[1];

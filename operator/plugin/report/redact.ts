@@ -3,7 +3,7 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 const REDACTED = "(redacted)";
 
 /** The log fields whose text the programs choose themselves. Any other field may quote a client. */
-const OWN_TEXT: ReadonlySet<string> = new Set([
+const SAFE_FIELDS: ReadonlySet<string> = new Set([
   "level",
   "ts",
   "caller",
@@ -21,22 +21,25 @@ const OWN_TEXT: ReadonlySet<string> = new Set([
   "step",
 ]);
 /** The fields that hold member IDs, durations, addresses of members and versions. */
-const OWN_NAME = /(^|[- ])(id|took|duration|spent|version|urls|state|leader|term|index|revision|size|bytes)$/;
+const SAFE_FIELD_PATTERN = /(^|[- ])(id|took|duration|spent|version|urls|state|leader|term|index|revision|size|bytes)$/;
 /** Node prints these when a process crashes. */
 const CRASH_LINE = /^( {4}at |FATAL ERROR: )/;
 
 /** Keeps the parts of a JSON log that cannot hold a key, a value or a credential. */
-export function redactedLog(log: string, isWanted: (entry: Record<string, unknown>) => boolean = () => true): string {
+export function redactedLog(
+  log: string,
+  shouldInclude: (entry: Record<string, unknown>) => boolean = () => true,
+): string {
   return log
     .split("\n")
     .filter((line) => line !== "")
     .flatMap((line) => {
-      const entry = parsed(line);
+      const entry = parseLogLine(line);
       if (!entry) return [CRASH_LINE.test(line) ? line : REDACTED];
-      if (!isWanted(entry)) return [];
+      if (!shouldInclude(entry)) return [];
       const fields = Object.entries(entry).map(([name, value]) => [
         name,
-        isHarmless(name, value) ? redactedValue(value) : REDACTED,
+        isSafeField(name, value) ? redactedValue(value) : REDACTED,
       ]);
       return [JSON.stringify(Object.fromEntries(fields))];
     })
@@ -65,10 +68,12 @@ function redactedTermination(state: { readonly message?: string }): object {
   return state.message === undefined ? state : { ...state, message: redactedLog(state.message) };
 }
 
-const isKnown = (name: string): boolean => /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
+const isSafeAnnotation = (name: string): boolean => /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
 
 function redactedAnnotations(annotations: Record<string, string>): Record<string, string> {
-  return Object.fromEntries(Object.entries(annotations).map(([name, text]) => [name, isKnown(name) ? text : REDACTED]));
+  return Object.fromEntries(
+    Object.entries(annotations).map(([name, text]) => [name, isSafeAnnotation(name) ? text : REDACTED]),
+  );
 }
 
 function redactedVariable(variable: { readonly value?: string }): object {
@@ -84,11 +89,13 @@ function redactedValue(value: unknown): unknown {
   return typeof value === "string" ? redactedText(value) : value;
 }
 
-function isHarmless(name: string, value: unknown): boolean {
-  return typeof value === "number" || typeof value === "boolean" || OWN_TEXT.has(name) || OWN_NAME.test(name);
+function isSafeField(name: string, value: unknown): boolean {
+  return (
+    typeof value === "number" || typeof value === "boolean" || SAFE_FIELDS.has(name) || SAFE_FIELD_PATTERN.test(name)
+  );
 }
 
-function parsed(line: string): Record<string, unknown> | undefined {
+function parseLogLine(line: string): Record<string, unknown> | undefined {
   if (!line.startsWith("{")) return undefined;
   try {
     return JSON.parse(withoutPassword(line)) as Record<string, unknown>;

@@ -12,23 +12,23 @@ import {
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { backupKind, backupScheduleKind, backupStoreKind, restoreKind } from "../../kube/kvorum-kinds.ts";
 import { resourcePath, type ResourceKind } from "../../kube/resource-kind.ts";
-import { faultText, type StatusBody } from "../../kube/status-fault.ts";
+import { statusMessage, type StatusBody } from "../../kube/status-fault.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { LABELS, MEMBER_CONTAINER } from "../../types/names.ts";
 import { getText } from "../kubectl/get-text.ts";
-import { serialized } from "../output.ts";
+import { serialize } from "../output.ts";
 import type { MemberPod, Session } from "../session.ts";
-import { clusterSummary, type StatusFacts } from "../status/cluster-summary.ts";
+import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
 import { statusText } from "../status/status-text.ts";
 import { redactedLog, redactedObject, redactedText } from "./redact.ts";
 
 const LOG_LINES = 10_000;
-const LOG_BYTES_MAX = 64 * 2 ** 20;
-const LOG_LIMIT_MS = 60_000;
+const MAX_LOG_BYTES = 64 * 2 ** 20;
+const LOG_TIMEOUT_MS = 60_000;
 const DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container";
 
 /** The kinds that carry the cluster's label. Secrets are never read. Nor are EtcdUsers, whose permissions name keys. */
-const LABELLED: readonly ResourceKind[] = [
+const LABELED_KINDS: readonly ResourceKind[] = [
   statefulSetKind,
   podKind,
   claimKind,
@@ -39,16 +39,16 @@ const LABELLED: readonly ResourceKind[] = [
 ];
 
 /** Collects the files of a bug report, by their paths. What cannot be read is listed in `missing.txt`. */
-export async function reportFiles(session: Session, facts: StatusFacts): Promise<ReadonlyMap<string, string>> {
-  const report = new Report(session, facts.cluster);
+export async function reportFiles(session: Session, inputs: StatusInputs): Promise<ReadonlyMap<string, string>> {
+  const report = new Report(session, inputs.cluster);
   const { files, missing } = report;
-  const summary = redactedText(statusText(clusterSummary(facts), facts.nowMs, (_style, text) => text));
-  files.set("status.txt", `kubectl-kvorum ${OPERATOR_VERSION}, ${new Date(facts.nowMs).toISOString()}\n\n${summary}`);
-  for (const [pod, metrics] of facts.scrapes.texts) files.set(`metrics/${pod}.txt`, metrics);
-  missing.push(...facts.scrapes.failures);
+  const summary = redactedText(statusText(clusterSummary(inputs), inputs.nowMs, (_style, text) => text));
+  files.set("status.txt", `kubectl-kvorum ${OPERATOR_VERSION}, ${new Date(inputs.nowMs).toISOString()}\n\n${summary}`);
+  for (const [pod, metrics] of inputs.scrapes.texts) files.set(`metrics/${pod}.txt`, metrics);
+  missing.push(...inputs.scrapes.failures);
   session.note("reading the objects and events");
   await report.addObjects();
-  for (const pod of facts.pods) await report.addLogs(pod, MEMBER_CONTAINER);
+  for (const pod of inputs.pods) await report.addLogs(pod, MEMBER_CONTAINER);
   await report.addOperatorLogs();
   if (missing.length > 0) files.set("missing.txt", `${missing.join("\n")}\n`);
   for (const line of missing) session.note(`warning: ${line}`);
@@ -68,22 +68,24 @@ class Report {
 
   async addObjects(): Promise<void> {
     const { name } = this.#cluster.metadata;
-    this.files.set("objects/etcdcluster.yaml", serialized(redactedObject(this.#cluster), "yaml"));
+    this.files.set("objects/etcdcluster.yaml", serialize(redactedObject(this.#cluster), "yaml"));
     const found = await Promise.all([
-      ...LABELLED.map((kind) => this.#add(kind, () => true, { [LABELS.cluster]: name })),
+      ...LABELED_KINDS.map((kind) => this.#add(kind, () => true, { [LABELS.cluster]: name })),
       this.#add(backupKind, ({ spec }) => spec.clusterRef.name === name),
       this.#add(backupScheduleKind, ({ spec }) => spec.clusterRef.name === name),
       this.#add(restoreKind, ({ spec }) => spec.clusterName === name),
       this.#add(backupStoreKind, () => true),
     ]);
     const names = new Set([this.#cluster, ...found.flat()].map(({ kind, metadata }) => `${kind}/${metadata.name}`));
-    await this.#add(coreEventKind, ({ involvedObject: about }) => names.has(`${about.kind ?? ""}/${about.name ?? ""}`));
+    await this.#add(coreEventKind, ({ involvedObject: subject }) =>
+      names.has(`${subject.kind ?? ""}/${subject.name ?? ""}`),
+    );
   }
 
   /** The operator's entries about other clusters are left out, and so are those about users, which name keys. */
   async addOperatorLogs(): Promise<void> {
     const { namespace, name } = this.#cluster.metadata;
-    const isWanted = (entry: Record<string, unknown>): boolean =>
+    const shouldInclude = (entry: Record<string, unknown>): boolean =>
       entry["cluster"] === `${namespace}/${name}` ||
       (entry["key"] === `${namespace}/${name}` && entry["controller"] === "etcdcluster") ||
       "stack" in entry;
@@ -91,18 +93,18 @@ class Report {
     const found = await this.#attempt("the operator's pods", () => this.#session.client.list(podKind, selection));
     for (const pod of found?.items ?? []) {
       const container = pod.metadata.annotations?.[DEFAULT_CONTAINER] ?? pod.spec?.containers[0]?.name ?? "";
-      await this.addLogs(pod, container, isWanted);
+      await this.addLogs(pod, container, shouldInclude);
     }
   }
 
-  async addLogs(pod: MemberPod, container: string, isWanted?: Parameters<typeof redactedLog>[1]): Promise<void> {
+  async addLogs(pod: MemberPod, container: string, shouldInclude?: Parameters<typeof redactedLog>[1]): Promise<void> {
     const { name } = pod.metadata;
     this.#session.note(`reading the log of ${name}`);
     const hasRestarted = pod.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) === true;
     for (const isPrevious of hasRestarted ? [false, true] : [false]) {
       const path = `logs/${name}${isPrevious ? ".previous" : ""}.log`;
       const log = await this.#attempt(path, () => this.#readLog(pod, container, isPrevious));
-      if (log !== undefined) this.files.set(path, redactedLog(log, isWanted));
+      if (log !== undefined) this.files.set(path, redactedLog(log, shouldInclude));
     }
   }
 
@@ -115,31 +117,32 @@ class Report {
       container,
       previous: String(isPrevious),
       tailLines: String(LOG_LINES),
-      limitBytes: String(LOG_BYTES_MAX),
+      limitBytes: String(MAX_LOG_BYTES),
     });
     const path = `${resourcePath(podKind, { namespace, name, subresource: "log" })}?${query.toString()}`;
-    const { status, text } = await getText(this.#session.connection, path, AbortSignal.timeout(LOG_LIMIT_MS));
+    const { status, text } = await getText(this.#session.connection, path, AbortSignal.timeout(LOG_TIMEOUT_MS));
     if (status === 200) return text;
-    throw new Error(text.startsWith("{") ? faultText(status, JSON.parse(text) as StatusBody) : text.trim());
+    throw new Error(text.startsWith("{") ? statusMessage(status, JSON.parse(text) as StatusBody) : text.trim());
   }
 
   async #add<T extends KubeObject>(
     kind: ResourceKind<T>,
-    isWanted: (object: T) => boolean,
+    shouldInclude: (object: T) => boolean,
     labels?: Record<string, string>,
   ): Promise<readonly T[]> {
-    const objects = (await this.#attempt(kind.plural, () => this.#session.list(kind, labels)))?.filter(isWanted) ?? [];
+    const objects =
+      (await this.#attempt(kind.plural, () => this.#session.list(kind, labels)))?.filter(shouldInclude) ?? [];
     if (objects.length > 0)
-      this.files.set(`objects/${kind.plural}.yaml`, serialized(objects.map(redactedObject), "yaml"));
+      this.files.set(`objects/${kind.plural}.yaml`, serialize(objects.map(redactedObject), "yaml"));
     return objects;
   }
 
   /** A report matters most when things are broken, so one failure must not end it. */
-  async #attempt<T>(what: string, read: () => Promise<T>): Promise<T | undefined> {
+  async #attempt<T>(description: string, read: () => Promise<T>): Promise<T | undefined> {
     try {
       return await read();
     } catch (error) {
-      this.missing.push(`cannot read ${what}: ${(error as Error).message}`);
+      this.missing.push(`cannot read ${description}: ${(error as Error).message}`);
       return undefined;
     }
   }

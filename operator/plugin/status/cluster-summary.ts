@@ -1,5 +1,5 @@
-import { commandWords } from "../../resources/command-words.ts";
-import { quotaOf } from "../../resources/server-arguments.ts";
+import { containerCommands } from "../../resources/command-words.ts";
+import { quotaFromCommand } from "../../resources/server-arguments.ts";
 import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
@@ -7,10 +7,10 @@ import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-s
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { gauge, type Scrapes } from "../members/member-metrics.ts";
 import type { MemberPod } from "../session.ts";
-import { problems, type Problem } from "./problems.ts";
+import { findProblems, type Problem } from "./problems.ts";
 
 /** What `status` has read. */
-export interface StatusFacts {
+export interface StatusInputs {
   readonly cluster: EtcdCluster;
   readonly pods: readonly MemberPod[];
   /** The cluster's schedules. Undefined if the user may not list them. */
@@ -57,10 +57,10 @@ export interface ClusterSummary {
 }
 
 /** Summarizes a cluster. */
-export function clusterSummary(facts: StatusFacts): ClusterSummary {
-  const { metadata, spec, status = {} } = facts.cluster;
+export function clusterSummary(inputs: StatusInputs): ClusterSummary {
+  const { metadata, spec, status = {} } = inputs.cluster;
   const ready = findCondition(status.conditions, "Ready");
-  const nextBackups = facts.schedules?.flatMap((schedule) => schedule.status?.nextScheduleTime ?? []);
+  const nextBackups = inputs.schedules?.flatMap((schedule) => schedule.status?.nextScheduleTime ?? []);
   return {
     name: metadata.name,
     namespace: metadata.namespace,
@@ -78,39 +78,39 @@ export function clusterSummary(facts: StatusFacts): ClusterSummary {
     authentication: status.auth?.enabled,
     lastBackup: status.lastBackup,
     nextBackupAt: nextBackups?.toSorted()[0],
-    archive: facts.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
-    members: (status.members ?? []).map((member) => memberSummary(facts, member)),
-    problems: problems(facts.cluster, facts.schedules, facts.nowMs),
-    warnings: facts.scrapes.failures,
+    archive: inputs.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
+    members: (status.members ?? []).map((member) => memberSummary(inputs, member)),
+    problems: findProblems(inputs.cluster, inputs.schedules, inputs.nowMs),
+    warnings: inputs.scrapes.failures,
   };
 }
 
-function memberSummary(facts: StatusFacts, member: MemberStatus): MemberSummary {
+function memberSummary(inputs: StatusInputs, member: MemberStatus): MemberSummary {
   const { name, phase, healthy, role } = member;
-  const pod = facts.pods.find(({ metadata }) => metadata.name === name);
-  const metrics = facts.scrapes.texts.get(name);
+  const pod = inputs.pods.find(({ metadata }) => metadata.name === name);
+  const metrics = inputs.scrapes.texts.get(name);
   return {
     name,
     role,
     phase,
     healthy,
     node: pod?.spec?.nodeName,
-    lagEntries: lagOf(facts, member),
+    lagEntries: memberLag(inputs, member),
     keys: gauge(metrics, "etcd_debugging_mvcc_keys_total"),
     dbSizeBytes: gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? member.dbSizeBytes,
     dbSizeInUseBytes: gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? member.dbSizeInUseBytes,
-    quotaBytes: gauge(metrics, "etcd_server_quota_backend_bytes") ?? quotaOf(commandWords(pod)),
+    quotaBytes: gauge(metrics, "etcd_server_quota_backend_bytes") ?? quotaFromCommand(containerCommands(pod)),
   };
 }
 
 /** Only figures of the same moment can be compared, so the status is used only if no member's metrics were read. */
-function lagOf({ scrapes, cluster }: StatusFacts, { name, raftIndex, role }: MemberStatus): number | undefined {
+function memberLag({ scrapes, cluster }: StatusInputs, { name, raftIndex, role }: MemberStatus): number | undefined {
   const isLive = scrapes.texts.size > 0;
-  const own = isLive ? gauge(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
+  const applied = isLive ? gauge(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
   // The members are read at slightly different times, and none is ahead of the leader.
-  if (role === "Leader") return own === undefined ? undefined : 0;
+  if (role === "Leader") return applied === undefined ? undefined : 0;
   const committed = isLive
     ? [...scrapes.texts.values()].map((metrics) => gauge(metrics, "etcd_server_proposals_committed_total") ?? 0)
     : (cluster.status?.members ?? []).map((member) => member.raftIndex ?? 0);
-  return own === undefined ? undefined : Math.max(own, ...committed) - own;
+  return applied === undefined ? undefined : Math.max(applied, ...committed) - applied;
 }

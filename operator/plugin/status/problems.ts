@@ -17,7 +17,7 @@ export interface Problem {
 }
 
 /** The conditions that mean trouble when they have this status, the worst first. */
-const TROUBLE: readonly (readonly [ClusterConditionType, Condition["status"]])[] = [
+const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["status"]])[] = [
   ["Available", "False"],
   ["RecoveryPossible", "True"],
   ["Degraded", "True"],
@@ -27,22 +27,24 @@ const TROUBLE: readonly (readonly [ClusterConditionType, Condition["status"]])[]
   ["Paused", "True"],
 ];
 /** Reasons that such a condition has while nothing is wrong, or that `backupProblems` explains. */
-const HARMLESS = new Set(["AsWanted", "Hibernated", "NotFounded", "VolumesGrowing", "NoBackupYet"]);
+const IGNORED_REASONS = new Set(["AsWanted", "Hibernated", "NotFounded", "VolumesGrowing", "NoBackupYet"]);
 
 /** Lists what is wrong with a cluster, and what to do about it. */
-export function problems(
+export function findProblems(
   cluster: EtcdCluster,
   schedules: readonly EtcdBackupSchedule[] | undefined,
   nowMs: number,
 ): readonly Problem[] {
-  const all = [
+  const allProblems = [
     ...operatorProblems(cluster),
     ...conditionProblems(cluster),
     ...certificateProblems(cluster, nowMs),
     ...(schedules ? backupProblems(cluster, schedules) : []),
     ...sizeProblems(cluster),
   ];
-  return all.filter(({ reason }, at) => all.findIndex((problem) => problem.reason === reason) === at);
+  return allProblems.filter(
+    ({ reason }, index) => allProblems.findIndex((problem) => problem.reason === reason) === index,
+  );
 }
 
 function operatorProblems({ metadata, status }: EtcdCluster): readonly Problem[] {
@@ -52,9 +54,9 @@ function operatorProblems({ metadata, status }: EtcdCluster): readonly Problem[]
 }
 
 function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[] {
-  return TROUBLE.flatMap(([type, troubled]) => {
+  return PROBLEM_CONDITIONS.flatMap(([type, problemStatus]) => {
     const condition = findCondition(status?.conditions, type);
-    if (condition?.status !== troubled || HARMLESS.has(condition.reason)) return [];
+    if (condition?.status !== problemStatus || IGNORED_REASONS.has(condition.reason)) return [];
     const [message = "", runbook] = condition.message.split(RUNBOOK);
     const remedies: Readonly<Record<string, string>> = {
       SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
@@ -90,7 +92,7 @@ function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBacku
   return active.flatMap((schedule) => {
     const remedy = `See "kubectl describe etcdbackupschedule ${schedule.metadata.name} -n ${metadata.namespace}".`;
     return (schedule.status?.conditions ?? [])
-      .filter(({ status, reason }) => status === "False" && !HARMLESS.has(reason))
+      .filter(({ status, reason }) => status === "False" && !IGNORED_REASONS.has(reason))
       .map(({ reason, message }) => ({ reason, message, remedy }));
   });
 }

@@ -1,5 +1,5 @@
 import type { ArchiveStatus } from "../../types/archive-schema.ts";
-import { bytesText, relativeTime, table } from "../output.ts";
+import { formatBytes, relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
 
 /** Adds a colour or a style to text, if the terminal shows it. */
@@ -16,8 +16,8 @@ export function statusText(summary: ClusterSummary, nowMs: number, paint: Paint)
   });
   const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
   return [
-    table(overview(summary, nowMs, paint)),
-    members.length > 0 ? table([heading, ...members]) : "",
+    formatTable(overview(summary, nowMs, paint)),
+    members.length > 0 ? formatTable([heading, ...members]) : "",
     problems.length > 0 ? `${paint("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
     warnings[0] ?? "",
   ]
@@ -43,14 +43,14 @@ function overview(summary: ClusterSummary, nowMs: number, paint: Paint): readonl
   ];
 }
 
-const share = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;
+const quotaUsage = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;
 
 function spaceText({ members, volumeSize }: ClusterSummary): string {
-  const [fullest] = members.toSorted((a, b) => share(b) - share(a));
+  const [fullest] = members.toSorted((a, b) => quotaUsage(b) - quotaUsage(a));
   const volumes = `volumes of ${volumeSize ?? UNKNOWN}`;
   if (fullest?.dbSizeBytes === undefined || fullest.quotaBytes === undefined) return volumes;
-  const used = `${bytesText(fullest.dbSizeBytes)} of a ${bytesText(fullest.quotaBytes)} quota`;
-  return `${used} (${(100 * share(fullest)).toFixed(0)}%), ${volumes}`;
+  const used = `${formatBytes(fullest.dbSizeBytes)} of a ${formatBytes(fullest.quotaBytes)} quota`;
+  return `${used} (${(100 * quotaUsage(fullest)).toFixed(0)}%), ${volumes}`;
 }
 
 function tlsText({ tls, authentication }: ClusterSummary, nowMs: number): string {
@@ -84,7 +84,7 @@ function memberRow(member: MemberSummary, paint: Paint): readonly string[] {
     role ?? UNKNOWN,
     healthy ? paint("green", "Healthy") : paint("red", phase === "Running" ? "Unhealthy" : phase),
     ...[lagEntries, keys].map((count) => String(count ?? UNKNOWN)),
-    ...[dbSizeBytes, dbSizeInUseBytes].map((bytes) => (bytes === undefined ? UNKNOWN : bytesText(bytes))),
+    ...[dbSizeBytes, dbSizeInUseBytes].map((bytes) => (bytes === undefined ? UNKNOWN : formatBytes(bytes))),
     node ?? UNKNOWN,
   ];
 }

@@ -1,7 +1,7 @@
 import { printable } from "../output.ts";
 
 /** Further prefixes are counted together, so that memory stays bounded whatever the keys look like. */
-const PREFIXES_MAX = 10_000;
+const MAX_PREFIXES = 10_000;
 const SLASH = 0x2f;
 
 /** The usage of one prefix. */
@@ -15,7 +15,7 @@ export interface PrefixUsage {
 }
 
 /** Adds up keys, bytes and writes by the first `depth` path segments that follow a base prefix. */
-export class PrefixTally {
+export class PrefixCounter {
   readonly #rows = new Map<string, PrefixUsage>();
   readonly #baseBytes: number;
   readonly #depth: number;
@@ -30,18 +30,18 @@ export class PrefixTally {
   }
 
   addKey(key: Uint8Array, valueBytes: number): void {
-    const row = this.#rowOf(key);
+    const row = this.#getOrCreateRow(key);
     row.keys++;
     row.bytes += key.length + valueBytes;
   }
 
   addWrite(key: Uint8Array): void {
-    this.#rowOf(key).writes++;
+    this.#getOrCreateRow(key).writes++;
   }
 
-  #rowOf(key: Uint8Array): PrefixUsage {
-    const own = printable(key.subarray(0, this.#prefixEnd(key))) || "(no prefix)";
-    const prefix = this.#rows.has(own) || this.#rows.size < PREFIXES_MAX ? own : "(other)";
+  #getOrCreateRow(key: Uint8Array): PrefixUsage {
+    const keyPrefix = printable(key.subarray(0, this.#prefixEnd(key))) || "(no prefix)";
+    const prefix = this.#rows.has(keyPrefix) || this.#rows.size < MAX_PREFIXES ? keyPrefix : "(other)";
     const row = this.#rows.get(prefix) ?? { prefix, keys: 0, bytes: 0, writes: 0 };
     this.#rows.set(prefix, row);
     return row;

@@ -5,7 +5,7 @@ import { forwardPorts } from "../members/port-forward.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Session } from "../session.ts";
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** The revision that a cluster had at a time. Members do not record times, so it asks the cluster's archiver. */
 export async function revisionAt(session: Session, cluster: string, time: string): Promise<number> {
@@ -17,7 +17,7 @@ export async function revisionAt(session: Session, cluster: string, time: string
     throw new PluginError(`${cause}: pass a revision to --to`);
   }
   const url = `${hostUrl("127.0.0.1", forward.port)}/revision/${String(Date.parse(time))}`;
-  const { text } = await peerRequest(url, { timeoutMs: LIMIT_MS }).catch((error: unknown) => {
+  const { text } = await peerRequest(url, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
     throw new PluginError(
       `the archiver does not respond (${(error as Error).message}): try again, or pass a revision to --to`,
     );

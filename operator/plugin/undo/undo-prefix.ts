@@ -1,11 +1,11 @@
 import type { Client } from "../../../server/client/client.ts";
-import { pages, prefixRange, type StoredKey } from "../members/key-pages.ts";
+import { readPages, prefixRange, type StoredKey } from "../members/key-pages.ts";
 
 /** etcd's default limits are 128 operations and 1.5 MiB for each request. */
-const TXN_KEYS_MAX = 128;
-const TXN_BYTES_MAX = 2 ** 20;
+const MAX_TXN_KEYS = 128;
+const MAX_TXN_BYTES = 2 ** 20;
 const [EQUAL, MOD_REVISION] = [0, 2];
-const LIMIT = { timeoutMs: 30_000 };
+const CALL_OPTIONS = { timeoutMs: 30_000 };
 
 /**
  * How a key of the past differs from the present.
@@ -21,22 +21,22 @@ export interface Difference {
 }
 
 /** Where the keys of the past are read. Revision 0 means the client's present. */
-export interface Past {
+export interface PastSource {
   readonly client: Client;
   readonly revision: number;
 }
 
 /** Compares the keys below a prefix, in order. It holds one page of each side. Keys that were created since are no difference. */
-export async function* differences(past: Past, present: Client, prefix: string): AsyncGenerator<Difference> {
+export async function* differences(past: PastSource, present: Client, prefix: string): AsyncGenerator<Difference> {
   const range = prefixRange(prefix);
-  const current = keysOf(pages(present, range));
-  let now = await current.next();
-  for await (const key of keysOf(pages(past.client, { ...range, revision: BigInt(past.revision) }))) {
-    while (!now.done && Buffer.compare(now.value.key, key.key) < 0) now = await current.next();
-    const same = !now.done && Buffer.compare(now.value.key, key.key) === 0 ? now.value : undefined;
-    if (same && Buffer.compare(same.value, key.value) === 0) continue;
-    const kind = key.lease !== 0n ? "Leased" : same ? "Changed" : "Missing";
-    yield { kind, past: key, modRevision: same?.modRevision ?? 0n };
+  const current = flattenPages(readPages(present, range));
+  let cursor = await current.next();
+  for await (const key of flattenPages(readPages(past.client, { ...range, revision: BigInt(past.revision) }))) {
+    while (!cursor.done && Buffer.compare(cursor.value.key, key.key) < 0) cursor = await current.next();
+    const currentKey = !cursor.done && Buffer.compare(cursor.value.key, key.key) === 0 ? cursor.value : undefined;
+    if (currentKey && Buffer.compare(currentKey.value, key.value) === 0) continue;
+    const kind = key.lease !== 0n ? "Leased" : currentKey ? "Changed" : "Missing";
+    yield { kind, past: key, modRevision: currentKey?.modRevision ?? 0n };
   }
 }
 
@@ -55,7 +55,7 @@ export class GuardedWriter {
 
   async add(difference: Difference): Promise<void> {
     const bytes = 2 * difference.past.key.length + difference.past.value.length;
-    if (this.#batch.length >= TXN_KEYS_MAX || this.#bytes + bytes > TXN_BYTES_MAX) await this.flush();
+    if (this.#batch.length >= MAX_TXN_KEYS || this.#bytes + bytes > MAX_TXN_BYTES) await this.flush();
     this.#batch.push(difference);
     this.#bytes += bytes;
   }
@@ -64,7 +64,7 @@ export class GuardedWriter {
     const batch = this.#batch;
     [this.#batch, this.#bytes] = [[], 0];
     if (batch.length === 0 || (await this.#write(batch))) return;
-    for (const one of batch) if (!(await this.#write([one]))) this.overtaken.push(one.past.key);
+    for (const difference of batch) if (!(await this.#write([difference]))) this.overtaken.push(difference.past.key);
   }
 
   async #write(batch: readonly Difference[]): Promise<boolean> {
@@ -74,12 +74,12 @@ export class GuardedWriter {
     const success = batch.map(
       ({ past: { key, value } }) => ({ request: { case: "requestPut", value: { key, value } } }) as const,
     );
-    const { succeeded } = await this.#client.kv.txn({ compare, success }, LIMIT);
+    const { succeeded } = await this.#client.kv.txn({ compare, success }, CALL_OPTIONS);
     if (succeeded) this.written += batch.length;
     return succeeded;
   }
 }
 
-async function* keysOf(all: AsyncIterable<readonly StoredKey[]>): AsyncGenerator<StoredKey, void> {
-  for await (const page of all) yield* page;
+async function* flattenPages(keyPages: AsyncIterable<readonly StoredKey[]>): AsyncGenerator<StoredKey, void> {
+  for await (const page of keyPages) yield* page;
 }

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { AUTHORITY_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
-import { copyOf, isCopyOf } from "../../../operator/certificates/given-authority.ts";
+import { CA_LIFETIME_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
+import { copyProvidedCA, isCopyOfProvidedCA } from "../../../operator/certificates/given-authority.ts";
 import { secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { issueCertificate, type IssuedCertificate } from "../../../server/host/x509/issue-certificate.ts";
 import { etcdBinary } from "../../support/etcd-binaries.ts";
@@ -9,7 +9,7 @@ import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
 
 function signed(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
-  const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + AUTHORITY_MS) };
+  const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + CA_LIFETIME_MS) };
   return issueCertificate({ subject: `CN=${name}`, hosts: [], isCA, issuer, ...dates });
 }
 
@@ -21,8 +21,8 @@ test("under an intermediate authority Go and OpenSSL trust a member, which trust
   const root = await signed("company");
   const department = await signed("department", root);
   const given = withChain(await signed("cluster", department), department);
-  const authority = await copyOf(given, Date.now());
-  expect(isCopyOf(authority, given)).toBe(true);
+  const authority = await copyProvidedCA(given, Date.now());
+  expect(isCopyOfProvidedCA(authority, given)).toBe(true);
   const { endpoint, secrets } = await securedMember(authority);
   const read = (secret: SecretData) =>
     clientWith(endpoint, secret).kv.range({ key: Buffer.from("a") }, { timeoutMs: 3000 });

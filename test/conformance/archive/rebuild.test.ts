@@ -164,7 +164,7 @@ const refusal = (error) => {
 
 test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or refused (seed %i)", async (seed) => {
   const own = await ArchivedCluster.start(serverBinary("source"));
-  const history = new History(own, await own.startArchiver({ surveyMs: 50 }), 1);
+  const history = new History(own, await own.startArchiver({ scanIntervalMs: 50 }), 1);
   const writes = fc.sample(step, { seed, numRuns: 200 }).filter(({ kind }) => kind === "Txn" || kind === "DeleteRange");
   const writtenMs = new Map([[1, 0]]);
   const outcomes = new Set();
@@ -187,7 +187,7 @@ test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or r
     await spoil(own, each);
     if (each.restart !== null) {
       await history.archiver.stop();
-      history.archiver = await own.startArchiver({ periodMs: each.restart, surveyMs: 50 });
+      history.archiver = await own.startArchiver({ periodMs: each.restart, scanIntervalMs: 50 });
     }
     const { archive, backupCause } = await settled(own, history.archiver.archiver);
     const offered = [{ revision: archive.revision }, { time: archive.recoverableFrom }, { time: archive.time }];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { secretData } from "../../../operator/certificates/secret-data.ts";
 import { KeySpace } from "../../../server/client/key-space.ts";
-import { example } from "../../../tools/demo/manifests.ts";
+import { readChartExample } from "../../../tools/demo/manifests.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
@@ -72,7 +72,7 @@ test.each(SERVERS)("every example runs against %s", async (server) => {
 test("the example of the chart writes with a connection Secret", async () => {
   const { endpoint, secrets } = await securedMember();
   const folder = mountedSecret({ ...secrets.Connection, ...secretData({ endpoints: endpoint }) });
-  installed.write("client.mjs", example("client.mjs").replaceAll("/etc/etcd", folder));
+  installed.write("client.mjs", readChartExample("client.mjs").replaceAll("/etc/etcd", folder));
   installed.run("client.mjs");
   expect(await new KeySpace(clientWith(endpoint, secrets.Connection), "shop/").get("open")).toMatchObject({
     text: "yes",

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { ownArchitecture } from "../../../tools/architecture.ts";
+import { hostArchitecture } from "../../../tools/architecture.ts";
 import { Downloader, DownloadError } from "../../../tools/downloads/downloader.ts";
 import {
   corednsRelease,
@@ -18,7 +18,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 const PROGRAM = Buffer.from("released");
 const SUM = hash("sha256", PROGRAM);
-const architecture = ownArchitecture ?? "amd64";
+const architecture = hostArchitecture ?? "amd64";
 const KUBECTL = `dl.k8s.io/release/v1.2.3/bin/linux/${architecture}/kubectl`;
 const kubectl = kubernetesRelease("v1.2.3")("kubectl", architecture);
 const ETCD = "github.com/etcd-io/etcd/releases/download/v1.2.3/etcd-v1.2.3-linux-arm64.tar.gz";
@@ -62,7 +62,7 @@ test.each([
   ],
 ] as const)("%s is taken out of the archive of its release", async (name, release, processor, path, sums, member) => {
   const { url } = await releaseServer(archiveSite(path, sums, member));
-  const program = new Downloader({ mirror: url }).program(release("v1.2.3")(name, processor), tempFolder());
+  const program = new Downloader({ mirror: url }).fetchProgram(release("v1.2.3")(name, processor), tempFolder());
   expect(readFileSync(program)).toEqual(PROGRAM);
   expect(statSync(program).mode & 0o777).toBe(0o755);
 });
@@ -72,7 +72,7 @@ test("an archive is fetched once for all its programs, and one that it lacks is 
     archiveSite(ETCD, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd", "etcd-v1.2.3-linux-arm64/etcdctl"),
   );
   const [downloader, folder] = [new Downloader({ mirror: server.url }), tempFolder()];
-  const take = (name: string): string => downloader.program(etcdRelease("v1.2.3")(name, "arm64"), folder);
+  const take = (name: string): string => downloader.fetchProgram(etcdRelease("v1.2.3")(name, "arm64"), folder);
   take("etcd");
   take("etcdctl");
   expect(() => take("etcdutl")).toThrow(DownloadError);
@@ -81,7 +81,7 @@ test("an archive is fetched once for all its programs, and one that it lacks is 
 
 test("a download outlives a cut and a busy server", async () => {
   const { url } = await releaseServer(kubectlSite(["cut", 503, PROGRAM]));
-  expect(readFileSync(new Downloader({ mirror: url }).program(kubectl, tempFolder()))).toEqual(PROGRAM);
+  expect(readFileSync(new Downloader({ mirror: url }).fetchProgram(kubectl, tempFolder()))).toEqual(PROGRAM);
 });
 
 test.each([
@@ -94,16 +94,16 @@ test.each([
 ])("a program with %s is refused, also the second time", async (_, site, words, requests) => {
   const server = await releaseServer(site);
   const [downloader, folder] = [new Downloader({ mirror: server.url }), tempFolder()];
-  expect(() => downloader.program(kubectl, folder)).toThrow(words);
+  expect(() => downloader.fetchProgram(kubectl, folder)).toThrow(words);
   expect(await server.requests()).toHaveLength(requests);
-  expect(() => downloader.program(kubectl, folder)).toThrow(DownloadError);
+  expect(() => downloader.fetchProgram(kubectl, folder)).toThrow(DownloadError);
 });
 
 test.each(["stall", "silence"] as const)("after a %s the host is given up and not waited for again", async (answer) => {
   const { url } = await releaseServer(kubectlSite([answer]));
   const downloader = new Downloader({ mirror: url, stallLimitSeconds: 1 });
-  expect(() => downloader.program(kubectl, tempFolder())).toThrow("(28)");
-  expect(() => downloader.program(kubectl, tempFolder())).toThrow("dl.k8s.io is out of reach");
+  expect(() => downloader.fetchProgram(kubectl, tempFolder())).toThrow("(28)");
+  expect(() => downloader.fetchProgram(kubectl, tempFolder())).toThrow("dl.k8s.io is out of reach");
 });
 
 describe("from an empty cache", () => {

@@ -68,7 +68,7 @@ const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | 
   version: "versions",
   release: "down to 3.6",
   keysOnlyHasLease: "keys only",
-  txnPutMisses: "neither key nor lease",
+  txnPutReportsMissing: "neither key nor lease",
   authStatusNeedsRoot: "auth status of nobody",
   alarmSuffix: "alarms",
   unreadableText: "no message",

@@ -1,4 +1,4 @@
-import { hexId, idOfHex } from "../../../operator/types/hex-id.ts";
+import { hexId, parseHexId } from "../../../operator/types/hex-id.ts";
 import type { Condition } from "../../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../../operator/types/etcd-cluster.ts";
 import type { EtcdClusterStatus } from "../../../operator/types/etcd-cluster-status.ts";
@@ -165,7 +165,7 @@ export class ClusterUnderTest {
 
   /** Makes the member of that ordinal the leader. */
   async moveLeaderTo(ordinal: number): Promise<void> {
-    const target = idOfHex((await this.memberIds()).get(`${this.name}-${String(ordinal)}`) ?? "");
+    const target = parseHexId((await this.memberIds()).get(`${this.name}-${String(ordinal)}`) ?? "");
     if (target === undefined) throw new Error(`${this.name}-${String(ordinal)} is no member`);
     await waitUntil(
       `${hexId(target)} leads`,

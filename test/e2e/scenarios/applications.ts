@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { example } from "../../../tools/demo/manifests.ts";
+import { readChartExample } from "../../../tools/demo/manifests.ts";
 import { etcdctlBinary, NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
 import { goBinary } from "../../../tools/go-binaries.ts";
 import { loadProgram } from "../../../tools/kubernetes/cluster.ts";
@@ -60,7 +60,9 @@ interface Client {
 
 /** Runs the pod of the example `cluster-with-tls.yaml` with another program and Secret, and gives what it prints. */
 async function runPod(test: TestCase, { name, secret, image, args }: Client): Promise<string> {
-  const [, document] = parseAllDocuments(example("cluster-with-tls.yaml").replaceAll("secure-connection", secret));
+  const [, document] = parseAllDocuments(
+    readChartExample("cluster-with-tls.yaml").replaceAll("secure-connection", secret),
+  );
   const pod = document?.toJS() as { readonly spec: { readonly containers: readonly object[] } };
   const program = { image, imagePullPolicy: "Never", command: undefined, args, securityContext: RESTRICTED };
   const containers = pod.spec.containers.map((container) => ({ ...container, ...program }));

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { issueSecret } from "../../../operator/certificates/issue-secret.ts";
-import { IN_OFFICE_SINCE, secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
+import { ACTIVE_SINCE_KEY, secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { CERTIFICATE_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
+import { CERTIFICATE_LIFETIME_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
 import { clusterCertificates } from "../../../operator/resources/cluster-certificates.ts";
 import { memberSecretName } from "../../../operator/types/names.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
@@ -72,7 +72,8 @@ export const changeAuthority: Scenario = {
       const tls = await certificate("x-kvorum-operator", 1);
       cluster.observer.callWith(tls);
       await untilMembers(test, cluster, "have renewed, and refuse the former authority", async (host) => {
-        const isRenewed = Number((await certificateAt(host, tls))?.validToDate) > Date.now() + CERTIFICATE_MS - DAY_MS;
+        const isRenewed =
+          Number((await certificateAt(host, tls))?.validToDate) > Date.now() + CERTIFICATE_LIFETIME_MS - DAY_MS;
         return (
           isRenewed && (await isLetIn(host, tls)) && !(await isLetIn(host, { ...before, ca: tls.ca } as ClientTls))
         );
@@ -90,14 +91,14 @@ export const changeAuthority: Scenario = {
 
 /** The authority has been in office for a year, and each certificate has three quarters of its life behind it. */
 async function passAYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  const since = new Date(Date.now() - CERTIFICATE_MS - DAY_MS).toISOString();
-  await writeSecret(test, "x-kvorum-authority", secretData({ [IN_OFFICE_SINCE]: since }));
-  const authority = (await test.objects.secret("x-kvorum-authority"))?.data;
-  const nowMs = Date.now() - 0.75 * CERTIFICATE_MS;
+  const since = new Date(Date.now() - CERTIFICATE_LIFETIME_MS - DAY_MS).toISOString();
+  await writeSecret(test, "x-kvorum-authority", secretData({ [ACTIVE_SINCE_KEY]: since }));
+  const caSecret = (await test.objects.secret("x-kvorum-authority"))?.data;
+  const nowMs = Date.now() - 0.75 * CERTIFICATE_LIFETIME_MS;
   const [, ...leaves] = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
   // The Jobs' first: it is the last one of the former authority.
   for (const wanted of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
-    const aged = await issueSecret(wanted, { authority, former: undefined, nowMs });
+    const aged = await issueSecret(wanted, { caSecret, former: undefined, nowMs });
     await writeSecret(test, wanted.secret, { "tls.crt": aged["tls.crt"], "tls.key": aged["tls.key"] });
   }
 }

@@ -1,4 +1,4 @@
-import { certificateIn, trustedIn } from "../../../operator/certificates/secret-data.ts";
+import { secretCertificate, secretTrustedCAs } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { withCertManager } from "../harness/cert-manager.ts";
@@ -30,7 +30,7 @@ async function run(test: TestCase): Promise<void> {
   await cluster.settled(3);
 
   const host = (await cluster.pod(0)).status?.podIP ?? "";
-  const ca = Buffer.from(String(certificateIn((await test.objects.secret("company"))?.data)));
+  const ca = Buffer.from(String(secretCertificate((await test.objects.secret("company"))?.data)));
   const knock = async (secret: string, port: number): Promise<boolean> => {
     const tls = { ...(await test.certificate(secret, "x-client")), ca };
     const answer = await peerRequest(`https://${host}:${String(port)}/version`, { tls, timeoutMs: 5000 }).catch(
@@ -46,7 +46,8 @@ async function run(test: TestCase): Promise<void> {
   test.check(!opens, "a certificate named root from the same issuer opens neither port");
 
   await cluster.patch({ tls: { issuerRef: { name: "self" } } });
-  const trustsBoth = async () => trustedIn((await test.objects.secret("x-connection"))?.data).length === 2 || undefined;
+  const trustsBoth = async () =>
+    secretTrustedCAs((await test.objects.secret("x-connection"))?.data).length === 2 || undefined;
   test.check(
     await waitUntil("two authorities are trusted", trustsBoth, WAIT),
     "another issuer brings another authority",

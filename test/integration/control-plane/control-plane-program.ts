@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import { processMark } from "../../../tools/kubernetes/process-start.ts";
+import { processIdentity } from "../../../tools/kubernetes/process-start.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
 
@@ -31,7 +31,7 @@ export class ControlPlaneProgram {
       running.delete(this.#child);
       this.#isEnded = true;
     });
-    this.#mark = processMark(this.#child.pid ?? 0);
+    this.#mark = processIdentity(this.#child.pid ?? 0);
   }
 
   get pid(): number {
@@ -44,7 +44,7 @@ export class ControlPlaneProgram {
 
   /** Whether it is still the process that was started. */
   get isOriginal(): boolean {
-    return !this.#isEnded && this.#mark !== undefined && processMark(this.pid) === this.#mark;
+    return !this.#isEnded && this.#mark !== undefined && processIdentity(this.pid) === this.#mark;
   }
 
   async stop(): Promise<void> {

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findLatest } from "../../../operator/backup/find-latest.ts";
+import { findLatestBackup } from "../../../operator/backup/find-latest.ts";
 import { StoreError } from "../../../operator/backup/object-store.ts";
 import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-prefix.ts";
 import { manifestKey } from "../../../operator/types/backup-layout.ts";
@@ -39,7 +39,9 @@ test("a store outage loses nothing, and a compaction during a pause makes a gap 
   await expect(own.backUp({ revision: newest + 1 })).rejects.toThrow(`is revision ${newest}`);
   expect((await own.backUp({ revision: duringOutage })).revision).toBe(duringOutage);
   expect((await own.backUp({})).revision).toBe(newest);
-  expect((await findLatest(own.store, { namespace: "ns", cluster: "x" }, () => {})).manifest.revision).toBe(resumed);
+  expect((await findLatestBackup(own.store, { namespace: "ns", cluster: "x" }, () => {})).manifest.revision).toBe(
+    resumed,
+  );
 });
 
 test("a time includes no later write, and a damaged segment or a lost key is named", async () => {
@@ -155,7 +157,7 @@ test("backups in an archive tier or with a wrong manifest stop neither the archi
   own.store.archived.add(manifestKey(backups[0].key));
   const { archiver } = await own.startArchiver();
   await expect.poll(() => archiver.state().archive).toMatchObject({ revision, skippedBackups: 1 });
-  expect(await findLatest(own.store, own.timeline, () => {})).toMatchObject({
+  expect(await findLatestBackup(own.store, own.timeline, () => {})).toMatchObject({
     manifest: { key: backups[2].key },
     skipped: [expect.stringContaining("is archived")],
   });

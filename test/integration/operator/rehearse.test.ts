@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { verifyBackup } from "../../../operator/backup/verify-backup.ts";
-import { handedOverAs } from "../../../operator/types/backup-layout.ts";
+import { fetchedSnapshotPath } from "../../../operator/types/backup-layout.ts";
 import { parseJobResult } from "../../../operator/types/job-result.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { ArchivedCluster } from "../../support/archived-cluster.ts";
@@ -18,7 +18,7 @@ test("a rehearsal passes, and names a wrong hash and a member that cannot start"
   await verifyBackup({
     store: own.store,
     keyFile: own.keyFile,
-    world: own.world,
+    dependencies: own.world,
     key,
     workFolder: own.folder,
     keepFolder,
@@ -27,7 +27,7 @@ test("a rehearsal passes, and names a wrong hash and a member that cannot start"
     const [clientPort, peerPort] = await freePorts(2);
     const source = [
       `--store=file://${keepFolder}`,
-      `--key=${handedOverAs(key)}`,
+      `--key=${fetchedSnapshotPath(key)}`,
       `--revision=${revision}`,
       `--hash-kv=${hash}`,
     ];

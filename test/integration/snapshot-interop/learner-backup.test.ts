@@ -20,12 +20,12 @@ test("a learner whose voters are gone gives a verified backup", async () => {
     .toHaveLength(1);
   await cluster.member(0).kill();
   const manifest = await takeBackup({
-    place: { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "b" },
+    location: { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "b" },
     endpoints: [{ endpoint: clientUrl, peerUrl }],
     isAlone: true,
     store: new VolumeStore(nodeDisk, tempFolder()),
     workFolder: tempFolder(),
-    world: testWorld(),
+    dependencies: testWorld(),
   });
   expect(manifest.revision).toBe(2);
 });

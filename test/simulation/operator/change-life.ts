@@ -1,11 +1,11 @@
-import type { ReplacingStep } from "../../../operator/controllers/cluster/steps/restore-in-place.ts";
+import type { InPlaceRestoreStep } from "../../../operator/controllers/cluster/steps/restore-in-place.ts";
 import { lifeOf } from "./raft-model.ts";
 import { RECOVERED_LIFE, wantVolumes } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
 import { type OtherLife, type World, slotAt } from "./world.ts";
 
 /** What a step between two lives writes into the status, having read it in `cached`. */
-export function executeRestoreInPlace(world: World, step: ReplacingStep, cached: World): void {
+export function executeRestoreInPlace(world: World, step: InPlaceRestoreStep, cached: World): void {
   switch (step.kind) {
     case "BeginReplacement":
       wantVolumes(world, step.volumes);

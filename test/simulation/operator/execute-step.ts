@@ -1,6 +1,6 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { refusalKey } from "../../../operator/plan/cluster/refusal-backoff.ts";
-import { serves } from "../../../operator/plan/cluster/quorum.ts";
+import { hasServingQuorum } from "../../../operator/plan/cluster/quorum.ts";
 import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/cluster/step.ts";
 import { executeRestoreInPlace, replaceDisk } from "./change-life.ts";
 import { fillVolume } from "./fill-volume.ts";
@@ -29,7 +29,7 @@ type Effect = (world: World) => boolean;
 export function executeStep(world: World, { step, operation }: Decision, cached: World = world): Execution {
   const isRefused = cached !== world && isConflict(cached, world);
   const effects: Effect[] = [];
-  const isOutageOver = world.recovery?.isCurrent === true && serves(observeWorld(world, "Tell", cached));
+  const isOutageOver = world.recovery?.isCurrent === true && hasServingQuorum(observeWorld(world, "Tell", cached));
   if (isOutageOver || JSON.stringify(world.latched.operation) !== JSON.stringify(operation)) {
     effects.push((next) => {
       if (isOutageOver) voidRecovery(next);

@@ -1,10 +1,10 @@
-import type { FillingStep } from "../../../operator/controllers/cluster/steps/restore-seed-volume.ts";
+import type { SeedRestoreStep } from "../../../operator/controllers/cluster/steps/restore-seed-volume.ts";
 import { lifeOf } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type World, newClaim, slotAt } from "./world.ts";
 
 /** A step on the way from a backup to the first volume, for that life; whether it was done. */
-export function fillVolume(world: World, step: FillingStep, life: number): boolean {
+export function fillVolume(world: World, step: SeedRestoreStep, life: number): boolean {
   const slot = slotAt(world, 0);
   switch (step.kind) {
     case "CreateSeedClaim":

@@ -1,22 +1,22 @@
-import type { Filling, Replacement } from "../../../operator/plan/cluster/observation.ts";
+import type { SeedRestore, Replacement } from "../../../operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /** How far the first volume is with the backup, as long as a restore in place has not led to a cluster. */
-export function observedFilling({ latched, job }: World): Filling | undefined {
+export function observedFilling({ latched, job }: World): SeedRestore | undefined {
   if (!latched.restoring || latched.clusterId) return undefined;
   return { store: "s", hasStore: true, job: outcomeOf(job, latched.life) };
 }
 
 /** Whether a restore in place is asked for, or under way. */
 export function observedReplacement({ latched, restore, recovery }: World): Replacement | undefined {
-  const isAsked = restore?.isGivenUp === false && restore.life !== latched.life;
-  if (!latched.restoring) return isAsked ? { isAsked } : undefined;
+  const isRequested = restore?.isGivenUp === false && restore.life !== latched.life;
+  if (!latched.restoring) return isRequested ? { isRequested } : undefined;
   // A later one is asked for only when this one is given up.
-  const isGivenUp = recovery ? !recovery.isCurrent : restore?.isGivenUp !== false || restore.life !== latched.life;
-  return { isAsked, begun: { isGivenUp, hasWayBack: latched.restoring.formerLife !== undefined } };
+  const isAbandoned = recovery ? !recovery.isCurrent : restore?.isGivenUp !== false || restore.life !== latched.life;
+  return { isRequested, begun: { isAbandoned, canRollBack: latched.restoring.formerLife !== undefined } };
 }
 
-function outcomeOf(job: ModelJob | undefined, life: number): Filling["job"] {
+function outcomeOf(job: ModelJob | undefined, life: number): SeedRestore["job"] {
   if (job && job.life !== life) return { kind: "Succeeded", result: undefined };
   switch (job?.state) {
     case undefined:

@@ -16,7 +16,7 @@ export type RemovedMembers = "Tell" | "Crash";
 export function observeWorld(world: World, removed: RemovedMembers, cached: World = world): Observation {
   const { clusterId, seed, operation, life, restoring } = cached.latched;
   const members = askedMembers(world, cached);
-  const filling = observedFilling(cached);
+  const seedRestore = observedFilling(cached);
   const replacement = observedReplacement(cached);
   return {
     nowMs: NOW_MS,
@@ -24,14 +24,14 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
       name: "x",
       uid: "u",
       generation: 1,
-      wanted: cached.wanted,
+      desired: cached.wanted,
       paused: false,
-      held: true,
+      hasFinalizer: true,
       restore: restoring !== undefined && !clusterId,
       tls: { mode: "Disabled" },
       ...(cached.isAdopting && { adopt: FORMER_UID }),
     },
-    latched: {
+    recorded: {
       ...(clusterId && { clusterId: clusterIdOf(life) }),
       ...(seed && { seed }),
       ...(cached.recovery && { voters: cached.members.filter(({ isLearner }) => !isLearner).length }),
@@ -45,7 +45,7 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
             templateObserved: true,
             ...(cached.applied === TIGHT_TEMPLATE && { quotaBytes: TIGHT_QUOTA }),
             ...(cached.template === TIGHT_TEMPLATE &&
-              cached.applied !== TIGHT_TEMPLATE && { wantedLimits: { quotaBytes: TIGHT_QUOTA } }),
+              cached.applied !== TIGHT_TEMPLATE && { desiredLimits: { quotaBytes: TIGHT_QUOTA } }),
             ...(cached.appliedLife !== life && { isFormer: true }),
           },
     pods: cached.slots.flatMap((slot, ordinal) => podOf(world, cached, slot, ordinal, removed)),
@@ -56,9 +56,9 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
               ordinal,
               uid: claim.uid,
               terminating: claim.isTerminating,
-              isOurs: claim.isOurs,
+              isOwned: claim.isOurs,
               ...(!claim.isOurs && { formerUid: FORMER_UID }),
-              isFilled: claim.filledFor === life,
+              isRestored: claim.filledFor === life,
             },
           ]
         : [],
@@ -69,7 +69,7 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
       isLearner,
       name: hasRun ? `x-${String(ordinal)}` : "",
     })),
-    ...(filling && { filling }),
+    ...(seedRestore && { seedRestore }),
     ...(replacement && { replacement }),
     ...(cached.recovery && { recovery: observedRecovery(cached.recovery) }),
     objects: objectsOf(cached),

@@ -67,7 +67,7 @@ test.each([
 
 test.each([
   ["replacementRefusal", /the new pod would be refused/],
-  ["wantedLimits", /the StatefulSet gets a quota below the data/],
+  ["desiredLimits", /the StatefulSet gets a quota below the data/],
   ["quotaBytes", /a member restarts with a quota below its data/],
 ])("a planner that overlooks %s is found out", (field, violation) => {
   const without = (object) => object && { ...object, [field]: undefined };

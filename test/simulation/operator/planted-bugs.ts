@@ -1,4 +1,4 @@
-import { act, operation, wait } from "../../../operator/plan/cluster/make-decision.ts";
+import { act, operationFor, wait } from "../../../operator/plan/cluster/make-decision.ts";
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { isHealthy, podAt } from "../../../operator/plan/cluster/member-pod.ts";
 import type { Observation } from "../../../operator/plan/cluster/observation.ts";
@@ -84,7 +84,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "founds the cluster again when the first pod comes up empty",
     plan: (observation) => {
       const isWaiting = podAt(observation, 0)?.process.kind === "Waiting" && observation.members === undefined;
-      return plan(isWaiting ? { ...observation, latched: {} } : observation);
+      return plan(isWaiting ? { ...observation, recorded: {} } : observation);
     },
     violation: /a second cluster is founded/,
     members: 1,
@@ -121,7 +121,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       const decision = plan(observation);
       const pod = observation.pods.find(({ ready, terminating }) => !ready && !terminating);
       if (decision.reason !== "QuorumLost" || !pod) return decision;
-      const repairing = operation(observation, "Replace", pod.name);
+      const repairing = operationFor(observation, "Replace", pod.name);
       return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "QuorumLost", "perhaps that helps", repairing);
     },
     violation: /DeletePod while the quorum is lost/,
@@ -134,7 +134,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     plan: (observation) => {
       const decision = plan(observation);
       const isHeldUp = observation.refusals.length > 0 && decision.step.kind !== "None";
-      return isHeldUp ? wait("ObjectRefused", "a write is refused", 1000, observation.latched.operation) : decision;
+      return isHeldUp ? wait("ObjectRefused", "a write is refused", 1000, observation.recorded.operation) : decision;
     },
     violation: /gets stuck/,
     members: 2,
@@ -192,7 +192,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     plan: (observation) => {
       const decision = plan(observation);
       const last = observation.claims.findLast(({ ordinal, terminating }) => ordinal > 0 && !terminating);
-      const isFilled = observation.claims.some((claim) => claim.isFilled);
+      const isFilled = observation.claims.some((claim) => claim.isRestored);
       if (!observation.replacement?.begun || !isFilled || !last) return decision;
       const { ordinal, uid } = last;
       return act({ kind: "DeleteClaim", ordinal, uid }, "RestoringVolume", "they take up room", decision.operation);
@@ -208,7 +208,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     plan: (observation) => {
       const { replacement } = observation;
       if (!replacement?.begun) return plan(observation);
-      const begun = { ...replacement.begun, hasWayBack: true };
+      const begun = { ...replacement.begun, canRollBack: true };
       return plan({ ...observation, replacement: { ...replacement, begun } });
     },
     violation: /data are given back, and there are none/,
@@ -232,10 +232,10 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "takes what the Job of an earlier restore came to for that of this one",
     plan: (observation) => {
-      const { filling } = observation;
-      if (filling?.job.kind !== "Succeeded") return plan(observation);
+      const { seedRestore } = observation;
+      if (seedRestore?.job.kind !== "Succeeded") return plan(observation);
       const result = { ok: true, command: "restore-fetch", outcome: "Owned" } as const;
-      return plan({ ...observation, filling: { ...filling, job: { kind: "Succeeded", result } } });
+      return plan({ ...observation, seedRestore: { ...seedRestore, job: { kind: "Succeeded", result } } });
     },
     violation: /a volume without the backup is said to be filled/,
     members: 1,
@@ -247,9 +247,10 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "founds a cluster beside the volumes that were left, if the first of them is gone",
     plan: (observation) => {
       const seed = podAt(observation, 0)?.process;
-      const isGone = seed?.kind === "Waiting" && seed.volume === "Empty" && observation.latched.clusterId === undefined;
+      const isGone =
+        seed?.kind === "Waiting" && seed.volume === "Empty" && observation.recorded.clusterId === undefined;
       const { adopt: _, ...cluster } = observation.cluster;
-      const claims = observation.claims.filter(({ isOurs }) => isOurs);
+      const claims = observation.claims.filter(({ isOwned }) => isOwned);
       return plan(isGone ? { ...observation, cluster, claims } : observation);
     },
     violation: /a cluster is founded that was to go on with what there is/,
@@ -263,7 +264,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
 function removesByText(observation: Observation): Decision {
   const decision = plan(observation);
   if (decision.step.kind !== "RemoveMember") return decision;
-  const leavers = (observation.members ?? []).filter(({ ordinal = 0 }) => ordinal >= observation.cluster.wanted);
+  const leavers = (observation.members ?? []).filter(({ ordinal = 0 }) => ordinal >= observation.cluster.desired);
   const last = leavers.toSorted((a, b) => (String(a.ordinal) < String(b.ordinal) ? 1 : -1))[0];
   if (last?.ordinal === undefined) return decision;
   return { ...decision, step: { kind: "RemoveMember", memberId: last.id, ordinal: last.ordinal } };
@@ -281,6 +282,6 @@ function restartsAtOnce(observation: Observation): Decision {
   });
   const pod = podAt(observation, next?.ordinal);
   if (!pod) return decision;
-  const rolling = operation(observation, "Rollout", pod.name);
+  const rolling = operationFor(observation, "Rollout", pod.name);
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", "on with the next one", rolling);
 }

@@ -87,7 +87,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
       if (!replacement?.begun) return plan(observation);
       return plan({
         ...observation,
-        replacement: { ...replacement, begun: { ...replacement.begun, isGivenUp: false } },
+        replacement: { ...replacement, begun: { ...replacement.begun, isAbandoned: false } },
       });
     },
     violation: /a void recovery is carried out/,

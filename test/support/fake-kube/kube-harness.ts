@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection } from "../../../operator/kube/connection.ts";
-import type { CallerOptions } from "../../../operator/kube/caller.ts";
+import type { ApiCallerOptions } from "../../../operator/kube/caller.ts";
 import { KubeClient } from "../../../operator/kube/kube-client.ts";
 import { ManualClock } from "../manual-clock.ts";
 import { waitUntil } from "../wait-until.ts";
@@ -32,7 +32,7 @@ export class KubeHarness {
   }
 
   /** A client. Its waits are the longest that they can be. */
-  client(options: Partial<CallerOptions> = {}): KubeClient {
+  client(options: Partial<ApiCallerOptions> = {}): KubeClient {
     const client = new KubeClient({
       connection: this.connection,
       clock: this.clock,

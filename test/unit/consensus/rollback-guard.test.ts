@@ -104,7 +104,13 @@ test("a copy has not caught up while its leader has committed more", () => {
 test("another request contradicts a log only under the same index and term", () => {
   const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
   const end = guard.end();
-  const changes = [{}, { fingerprint: 1 }, { print: 0 }, { fingerprint: 1, term: 9 }, { fingerprint: 1, index: 9 }];
+  const changes = [
+    {},
+    { fingerfingerprint: 1 },
+    { fingerprint: 0 },
+    { fingerfingerprint: 1, term: 9 },
+    { fingerfingerprint: 1, index: 9 },
+  ];
   expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
 });
 

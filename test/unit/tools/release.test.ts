@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { imageSbom } from "../../../tools/release/image-sbom.ts";
-import { baseOf, isPinned, pinnedBase } from "../../../tools/release/pinned-base.ts";
+import { parseBaseImage, isPinned, pinBaseImage } from "../../../tools/release/pinned-base.ts";
 import { allCrds, checksums } from "../../../tools/release/release-files.ts";
 import { releaseNotes } from "../../../tools/release/release-notes.ts";
-import { releaseOf } from "../../../tools/release/release.ts";
-import { statedVersions } from "../../../tools/release/stated-versions.ts";
+import { validateRelease } from "../../../tools/release/release.ts";
+import { declaredVersions } from "../../../tools/release/stated-versions.ts";
 import type { Spdx } from "../../../tools/sbom.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -29,10 +29,10 @@ const CHANGELOG = `# Changelog
 - earlier
 `;
 const notesOf = (version: string, isTagged: boolean): string =>
-  releaseNotes(releaseOf(REQUEST, { version }), CHANGELOG, { isTagged });
+  releaseNotes(validateRelease(REQUEST, { version }), CHANGELOG, { isTagged });
 
 test("this checkout states one version everywhere, and the changelog has it", () => {
-  const notes = releaseNotes(releaseOf(REQUEST, statedVersions()), readFileSync("CHANGELOG.md", "utf8"), {
+  const notes = releaseNotes(validateRelease(REQUEST, declaredVersions()), readFileSync("CHANGELOG.md", "utf8"), {
     isTagged: false,
   });
   expect(notes).toContain("for amd64 and arm64");
@@ -45,11 +45,13 @@ test.each([
   [{ tag: "v1.2.4" }, "this checkout is v1.2.3"],
   [{ architectures: "amd64,s390x" }, "--architectures takes"],
 ])("a release with %j is refused", (others, words) => {
-  expect(() => releaseOf({ ...REQUEST, ...others }, { chart: "1.2.3" })).toThrow(words);
+  expect(() => validateRelease({ ...REQUEST, ...others }, { chart: "1.2.3" })).toThrow(words);
 });
 
 test("versions that differ are named", () => {
-  expect(() => releaseOf(REQUEST, { chart: "1.2.3", server: "1.2.2" })).toThrow("chart says 1.2.3, server says 1.2.2");
+  expect(() => validateRelease(REQUEST, { chart: "1.2.3", server: "1.2.2" })).toThrow(
+    "chart says 1.2.3, server says 1.2.2",
+  );
 });
 
 test("the notes have the version's own section, in whole lines and with links that work from a release's page", () => {
@@ -92,9 +94,9 @@ test("the checksums are what sha256sum prints", () => {
 });
 
 test("the base is pinned to what its tag means now, also when it was pinned before", () => {
-  const first = pinnedBase("ARG BASE=node:26\nFROM scratch\n", () => Buffer.from("old"));
-  expect(["node:26", baseOf(first)].map(isPinned)).toEqual([false, true]);
-  expect(pinnedBase(first, (image) => Buffer.from(image === "node:26" ? "abc" : "old"))).toBe(
+  const first = pinBaseImage("ARG BASE=node:26\nFROM scratch\n", () => Buffer.from("old"));
+  expect(["node:26", parseBaseImage(first)].map(isPinned)).toEqual([false, true]);
+  expect(pinBaseImage(first, (image) => Buffer.from(image === "node:26" ? "abc" : "old"))).toBe(
     "ARG BASE=node:26@sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\nFROM scratch\n",
   );
 });

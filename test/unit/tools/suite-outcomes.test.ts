@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { suiteOutcomes } from "../../../tools/suite-outcomes.ts";
+import { parseSuiteOutcomes } from "../../../tools/suite-outcomes.ts";
 
 const line = (Test: string | undefined, Action: string): string => JSON.stringify({ Test, Action });
 
@@ -17,7 +17,7 @@ test("cases without cases of their own count, by how they ended", () => {
     line(undefined, "fail"),
     "panic: not a line of JSON",
   ].join("\n");
-  expect([...suiteOutcomes(log).leaves]).toEqual([
+  expect([...parseSuiteOutcomes(log).leaves]).toEqual([
     ["TestA", "skip"],
     ["TestB/one", "pass"],
     ["TestB/two", "run"],

@@ -1,4 +1,4 @@
-import { BRIEFLY } from "../../../kube/api-call.ts";
+import { SHORT_CALL_LIMITS } from "../../../kube/api-call.ts";
 import { eventKind } from "../../../kube/kinds.ts";
 import type { KubeClient } from "../../../kube/kube-client.ts";
 
@@ -16,11 +16,11 @@ export async function objectEvents(
   name?: string,
 ): Promise<readonly StoredEvent[]> {
   const fieldSelector = `regarding.kind=${kind}${name === undefined ? "" : `,regarding.name=${name}`}`;
-  const events = await client.list(eventKind, { namespace, fieldSelector }, BRIEFLY).catch(() => undefined);
-  return (events?.items ?? []).toSorted((a, b) => timeOf(a) - timeOf(b));
+  const events = await client.list(eventKind, { namespace, fieldSelector }, SHORT_CALL_LIMITS).catch(() => undefined);
+  return (events?.items ?? []).toSorted((a, b) => eventTimeMs(a) - eventTimeMs(b));
 }
 
-function timeOf({ series, deprecatedLastTimestamp, eventTime, metadata }: StoredEvent): number {
+function eventTimeMs({ series, deprecatedLastTimestamp, eventTime, metadata }: StoredEvent): number {
   const time = series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? metadata.creationTimestamp;
   return time === undefined ? 0 : new Date(time).getTime();
 }

@@ -5,25 +5,25 @@ import type { Authentication } from "../../../plan/cluster/observation.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
-import { votersOf, type ProbedPod } from "./probe-members.ts";
-import { podModes, wantedTls } from "../../tls/observe-tls.ts";
-import type { RecentAnswers } from "../../recent-answers.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
+import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
+import { podModes, desiredTls } from "../../tls/observe-tls.ts";
+import type { ExpiringCache } from "../../recent-answers.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 
 /** So long an answer counts that agrees with the spec. Each costs the members an entry of their log. */
-export const AUTH_ANSWER_MS = 60_000;
+export const AUTH_CACHE_TTL_MS = 60_000;
 
 /** What members said, and of which data. */
-export interface AuthAnswer {
+export interface AuthState {
   readonly isOn: boolean;
   readonly clusterId: string | undefined;
 }
 
 /** What the question is asked with. */
-export interface AuthPorts extends Pick<ControllerWorld, "clock" | "informers"> {
+export interface AuthDependencies extends Pick<ControllerDependencies, "clock" | "informers"> {
   readonly clients: MemberClients;
-  readonly memory: RecentAnswers<AuthAnswer>;
+  readonly cache: ExpiringCache<AuthState>;
 }
 
 /**
@@ -32,33 +32,33 @@ export interface AuthPorts extends Pick<ControllerWorld, "clock" | "informers"> 
  * authentication.
  */
 export async function observeAuth(
-  { clock, informers, clients, memory }: AuthPorts,
+  { clock, informers, clients, cache }: AuthDependencies,
   cluster: EtcdCluster,
   objects: Pick<ClusterObjects, "pods" | "statefulSet" | "claims">,
-  looks: readonly ProbedPod[],
+  probes: readonly ProbedPod[],
 ): Promise<Authentication | undefined> {
   const { spec, metadata, status } = cluster;
-  const wanted = spec.auth?.enabled;
-  const takesCertificates = podModes(cluster, objects).some((mode) => mode !== "Disabled");
-  const wantedMode = wantedTls(cluster, objects);
-  const losesTls = wantedMode === "Disabled" && takesCertificates;
-  const lacksTls = wanted === true && wantedMode !== "Required";
-  const isAsked = takesCertificates ? wanted !== undefined || losesTls : wanted === true;
-  if (!isAsked) return undefined;
+  const desired = spec.auth?.enabled;
+  const acceptsCertificates = podModes(cluster, objects).some((mode) => mode !== "Disabled");
+  const desiredMode = desiredTls(cluster, objects);
+  const losesTls = desiredMode === "Disabled" && acceptsCertificates;
+  const lacksTls = desired === true && desiredMode !== "Required";
+  const isNeeded = acceptsCertificates ? desired !== undefined || losesTls : desired === true;
+  if (!isNeeded) return undefined;
   const nowMs = clock.monotonicMs();
-  const answer = memory.of(metadata.uid, nowMs);
+  const cached = cache.get(metadata.uid, nowMs);
   // A restore in place brings data from another time.
-  const known = answer?.clusterId === status?.clusterID ? answer?.isOn : undefined;
+  const cachedIsOn = cached?.clusterId === status?.clusterID ? cached?.isOn : undefined;
   // Before TLS goes it has to be known that authentication is off; that it is still on may be old. Without TLS it is not turned on.
-  const isEnough = losesTls ? known === true && wanted !== false : lacksTls || known === wanted;
-  const isOn = known !== undefined && isEnough ? known : await ask(clients, looks);
-  if (isOn !== undefined && isOn !== known) memory.note(metadata.uid, { isOn, clusterId: status?.clusterID }, nowMs);
+  const canUseCache = losesTls ? cachedIsOn === true && desired !== false : lacksTls || cachedIsOn === desired;
+  const isOn = cachedIsOn !== undefined && canUseCache ? cachedIsOn : await queryAuthEnabled(clients, probes);
+  if (isOn !== undefined && isOn !== cachedIsOn) cache.set(metadata.uid, { isOn, clusterId: status?.clusterID }, nowMs);
   const users = informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster));
   const unready = users.find(({ metadata: { deletionTimestamp }, status: { conditions } = {} }) => {
     return deletionTimestamp === undefined && findCondition(conditions, "Ready")?.status !== "True";
   });
   return {
-    ...(wanted !== undefined && { wanted }),
+    ...(desired !== undefined && { desired }),
     ...(isOn !== undefined && { isOn }),
     keepsTls: losesTls && isOn === true,
     ...(lacksTls && { lacksTls }),
@@ -72,9 +72,9 @@ export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined)
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isOn } } };
 }
 
-async function ask(clients: MemberClients, looks: readonly ProbedPod[]): Promise<boolean | undefined> {
-  const endpoints = votersOf(looks);
+async function queryAuthEnabled(clients: MemberClients, probes: readonly ProbedPod[]): Promise<boolean | undefined> {
+  const endpoints = runningVoterEndpoints(probes);
   if (endpoints.length === 0) return undefined;
-  const answer = await isAuthEnabled(clients.of(...endpoints));
-  return answer.ok ? answer.value : undefined;
+  const result = await isAuthEnabled(clients.of(...endpoints));
+  return result.ok ? result.value : undefined;
 }

@@ -1,34 +1,34 @@
 import type { Claim } from "../../../plan/cluster/observation.ts";
 import type { Expansion } from "../../../plan/cluster/storage/claim-state.ts";
-import { wantedVolumeSize } from "../../../resources/volume-size.ts";
+import { desiredVolumeSize } from "../../../resources/volume-size.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { ANNOTATIONS } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/quantity.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { observedClaim, type ClusterObjects, type StoredClaim } from "../cluster-objects.ts";
 import { objectEvents, type StoredEvent } from "./object-events.ts";
 import { claimRenewal } from "./observe-storage.ts";
 
 /** The longest quotation of a provider's message. A condition has to hold one for each claim. */
-const REPORT_MAX = 300;
+const MAX_MESSAGE_LENGTH = 300;
 /** Matches the types of a claim's conditions, and the reasons of its events, that concern an unfinished expansion. */
-const ABOUT_EXPANSION = /^(?!.*Successful).*(Resiz|Expand)/;
+const EXPANSION_REGEXP = /^(?!.*Successful).*(Resiz|Expand)/;
 
 /** Observes a cluster's claims. It reads their events only while a claim is unbound or too small. */
 export async function observeClaims(
-  { client }: Pick<ControllerWorld, "client">,
+  { client }: Pick<ControllerDependencies, "client">,
   cluster: EtcdCluster,
   { claims }: Pick<ClusterObjects, "claims">,
 ): Promise<readonly Claim[]> {
   const isWaiting = claims.some(({ claim }) => isUnbound(claim) || isTooSmall(cluster, claim));
   const events = isWaiting ? await objectEvents(client, cluster.metadata.namespace, "PersistentVolumeClaim") : [];
   return claims.map(({ ordinal, claim }) => {
-    const own = events.filter(({ regarding }) => regarding?.uid === claim.metadata.uid);
+    const claimEvents = events.filter(({ regarding }) => regarding?.uid === claim.metadata.uid);
     return {
       ...observedClaim(ordinal, claim, cluster),
       ...claimRenewal(cluster, claim),
-      ...(isUnbound(claim) && unboundState(claim, own)),
-      ...(isTooSmall(cluster, claim) && { expansion: expansionOf(cluster, claim, own) }),
+      ...(isUnbound(claim) && unboundState(claim, claimEvents)),
+      ...(isTooSmall(cluster, claim) && { expansion: observeExpansion(cluster, claim, claimEvents) }),
     };
   });
 }
@@ -39,7 +39,7 @@ function isUnbound({ status }: StoredClaim): boolean {
 
 function isTooSmall(cluster: EtcdCluster, { status }: StoredClaim): boolean {
   const capacity = status?.capacity?.["storage"];
-  return capacity !== undefined && bytesOf(capacity) < bytesOf(wantedVolumeSize(cluster));
+  return capacity !== undefined && toBytes(capacity) < toBytes(desiredVolumeSize(cluster));
 }
 
 function unboundState({ spec, status }: StoredClaim, events: readonly StoredEvent[]): Pick<Claim, "unbound"> {
@@ -47,26 +47,26 @@ function unboundState({ spec, status }: StoredClaim, events: readonly StoredEven
   return { unbound: { phase: status?.phase ?? "", ...(className && { className }), ...(report && { report }) } };
 }
 
-function expansionOf(cluster: EtcdCluster, claim: StoredClaim, events: readonly StoredEvent[]): Expansion {
+function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: readonly StoredEvent[]): Expansion {
   const { spec, status } = claim;
-  const wantedSize = wantedVolumeSize(cluster);
-  if (bytesOf(spec?.resources?.requests?.["storage"]) <= bytesOf(status?.capacity?.["storage"]))
-    return { wantedSize, stage: "Unrequested" };
+  const desiredSize = desiredVolumeSize(cluster);
+  if (toBytes(spec?.resources?.requests?.["storage"]) <= toBytes(status?.capacity?.["storage"]))
+    return { desiredSize, stage: "Unrequested" };
   const conditions = (status?.conditions ?? []).filter(
-    (each) => each.status === "True" && ABOUT_EXPANSION.test(each.type),
+    (condition) => condition.status === "True" && EXPANSION_REGEXP.test(condition.type),
   );
   const error = conditions.find(({ type }) => type.endsWith("Error"));
   const pending = conditions.find(({ type }) => type === "FileSystemResizePending");
-  const telling = error ?? pending;
-  const report = telling
-    ? quoted(telling.type, telling.message)
-    : eventReport(events.filter(({ reason = "" }) => ABOUT_EXPANSION.test(reason)));
+  const relevant = error ?? pending;
+  const report = relevant
+    ? formatReason(relevant.type, relevant.message)
+    : eventReport(events.filter(({ reason = "" }) => EXPANSION_REGEXP.test(reason)));
   const requestedAt = claim.metadata.annotations?.[ANNOTATIONS.expansionRequestedAt];
   const times = [requestedAt, ...conditions.map(({ lastTransitionTime }) => lastTransitionTime)]
     .map((time) => new Date(time ?? 0).getTime())
     .filter((timeMs) => timeMs > 0);
   return {
-    wantedSize,
+    desiredSize,
     stage: error ? "Failed" : pending ? "FileSystemPending" : "Requested",
     ...(times.length > 0 && { sinceMs: Math.max(...times) }),
     ...(report && { report }),
@@ -76,14 +76,14 @@ function expansionOf(cluster: EtcdCluster, claim: StoredClaim, events: readonly 
 /** A provider that retries alternates between a normal event and a warning, and only the warning has the cause. */
 function eventReport(events: readonly StoredEvent[]): string | undefined {
   const event = events.findLast(({ type }) => type === "Warning") ?? events.at(-1);
-  return event && quoted(event.reason ?? "", event.note);
+  return event && formatReason(event.reason ?? "", event.note);
 }
 
-function quoted(reason: string, message = ""): string {
+function formatReason(reason: string, message = ""): string {
   if (message === "") return reason;
-  return `${reason}: ${message.length > REPORT_MAX ? `${message.slice(0, REPORT_MAX)}…` : message}`;
+  return `${reason}: ${message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message}`;
 }
 
-function bytesOf(size: string | undefined): number {
+function toBytes(size: string | undefined): number {
   return Math.ceil(quantityValue(size ?? 0) ?? 0);
 }

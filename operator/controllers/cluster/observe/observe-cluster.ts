@@ -1,12 +1,19 @@
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
-import type { Cluster, ClusterObject, Latched, Observation, Pod, Process } from "../../../plan/cluster/observation.ts";
+import type {
+  Cluster,
+  ClusterObject,
+  RecordedState,
+  Observation,
+  Pod,
+  Process,
+} from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
 import { readyPodsToKeep } from "../../../plan/cluster/disruption.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
 import type { Refusal } from "../../../plan/cluster/refusal.ts";
 import type { Step } from "../../../plan/cluster/step.ts";
 import type { TemplateChange } from "../../../resources/template-change.ts";
-import type { WantedPart } from "../../../resources/wanted-objects.ts";
+import type { DesiredObject } from "../../../resources/wanted-objects.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { FINALIZERS } from "../../../types/names.ts";
@@ -15,11 +22,11 @@ import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
 import { observedPod, observedStatefulSet, type ClusterObjects, type StoredPod } from "../cluster-objects.ts";
 import { observeOwnedObject } from "../owned-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { isRestricted } from "../is-restricted.ts";
 import { orphanedObjects } from "./orphaned-objects.ts";
 import { probePod, readMembers } from "./probe-members.ts";
-import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
+import { observeAuth, withAuth, type AuthState } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
 import { spaceSettings } from "./observe-space.ts";
@@ -30,15 +37,15 @@ import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
 import { withDryRuns } from "./with-dry-runs.ts";
-import { observeOutside } from "./observe-outside.ts";
+import { observeExternalAddresses } from "./observe-outside.ts";
 import { observeRecovery } from "./observe-recovery.ts";
 import { observeReplacement } from "./observe-replacement.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
-import { podCreationTrouble } from "./pod-creation-trouble.ts";
-import type { RecentAnswers } from "../../recent-answers.ts";
-import type { ProgressMemory } from "../progress-memory.ts";
-import type { RefusalMemory } from "../refusal-memory.ts";
-import type { SilenceMemory } from "../silence-memory.ts";
+import { podCreationProblem } from "./pod-creation-trouble.ts";
+import type { ExpiringCache } from "../../recent-answers.ts";
+import type { ProgressTracker } from "../progress-memory.ts";
+import type { RefusalTracker } from "../refusal-memory.ts";
+import type { UnresponsiveTracker } from "../silence-memory.ts";
 import { desiredObjects } from "../desired-objects.ts";
 
 /** An observation, together with the Kubernetes objects that it was built from. */
@@ -46,17 +53,17 @@ export interface Observed {
   readonly observation: Observation;
   readonly objects: ObjectsWithSecrets;
   /** The desired state of the cluster's objects. */
-  readonly parts: readonly WantedPart[];
+  readonly desiredResources: readonly DesiredObject[];
   /** Returns the client to use for a change instead of one for this cluster's pods, if there is one. */
   readonly preferredClient?: () => ReturnType<MemberClients["of"]> | undefined;
 }
 
 /** What this operator process remembers from earlier reconciles, because no other source can provide it. */
-export interface ObserverMemory {
-  readonly refusals: RefusalMemory;
-  readonly silences: SilenceMemory;
-  readonly progress: ProgressMemory;
-  readonly authentication: RecentAnswers<AuthAnswer>;
+export interface ObserverTrackers {
+  readonly refusals: RefusalTracker;
+  readonly unresponsive: UnresponsiveTracker;
+  readonly progress: ProgressTracker;
+  readonly authentication: ExpiringCache<AuthState>;
 }
 
 /**
@@ -64,85 +71,96 @@ export interface ObserverMemory {
  * and queries every member directly.
  */
 export async function observeCluster(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { refusals, authentication, ...podMemory }: ObserverMemory,
+  { refusals, authentication, ...podTrackers }: ObserverTrackers,
 ): Promise<Observed> {
-  const objects = objectsWithSecrets(world, cluster);
-  const latched = latchedOf(cluster, objects);
-  const clients = clusterClients(world, cluster);
-  const ports = { askPeer: clusterPeers(world, cluster), releases: world.releases, members: clients };
-  const looks = await Promise.all(
-    objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(ports, pod) })),
+  const objects = objectsWithSecrets(dependencies, cluster);
+  const recorded = recordedState(cluster, objects);
+  const clients = clusterClients(dependencies, cluster);
+  const probeDependencies = {
+    requestPeer: clusterPeers(dependencies, cluster),
+    podVersions: dependencies.podVersions,
+    members: clients,
+  };
+  const probes = await Promise.all(
+    objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(probeDependencies, pod) })),
   );
-  const listed = await readMembers(clients, cluster.metadata, looks, latched.clusterId);
-  const source = await observeTakeOver(world, cluster, listed);
+  const listed = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
+  const source = await observeTakeOver(dependencies, cluster, listed);
   const members = source ? source.members : listed;
-  const auth = await observeAuth({ ...world, clients, memory: authentication }, cluster, objects, looks);
-  const deletion = await observeClusterDeletion(world, cluster, objects);
-  const filling = await observeSeedRestore(world, cluster);
-  const replacement = observeReplacement(world, cluster);
-  const recovery = observeRecovery(world, cluster, objects);
-  const changeFor = (wanted: EtcdCluster): TemplateChange | undefined =>
-    objects.statefulSet && observeTemplate(world, withAuth(wanted, auth), objects.statefulSet, objects);
+  const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
+  const deletion = await observeClusterDeletion(dependencies, cluster, objects);
+  const seedRestore = await observeSeedRestore(dependencies, cluster);
+  const replacement = observeReplacement(dependencies, cluster);
+  const recovery = observeRecovery(dependencies, cluster, objects);
+  const changeFor = (desired: EtcdCluster): TemplateChange | undefined =>
+    objects.statefulSet && observeTemplate(dependencies, withAuth(desired, auth), objects.statefulSet, objects);
   const change = changeFor(cluster);
-  const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
+  const problem = await podCreationProblem(dependencies, objects.statefulSet, probes.length);
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
-  const nowMs = world.clock.unixMs();
-  const pods = observedPods(cluster, objects, looks, podMemory, nowMs);
+  const nowMs = dependencies.clock.unixMs();
+  const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
   const minAvailable =
-    members && readyPodsToKeep(pods, members, cluster.spec.replicas, latched.operation?.type === "Renew");
-  const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
-  const outside = observeOutside(world, cluster, objects);
-  const tls = observedTls(world, cluster, objects);
-  const safe = withoutUncheckedLimits(cluster, objects, change, { pods, members, trouble });
+    members && readyPodsToKeep(pods, members, cluster.spec.replicas, recorded.operation?.type === "Renew");
+  const restricted = isRestricted(dependencies, cluster, objects.statefulSet, objects.claims);
+  const outside = observeExternalAddresses(dependencies, cluster, objects);
+  const tls = observedTls(dependencies, cluster, objects);
+  const safe = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const inputs = { minAvailable, isRestricted: restricted, outside, tlsMode: tls.mode };
   const safeChange = safe === cluster ? change : changeFor(safe);
-  const parts = desiredObjects(world, safe, objects, { ...inputs, change: safeChange });
-  const partStates = parts.map((part) => observeOwnedObject(world, cluster, part, objects.secrets.layout));
+  const desiredResources = desiredObjects(dependencies, safe, objects, { ...inputs, change: safeChange });
+  const objectStates = desiredResources.map((desiredObject) =>
+    observeOwnedObject(dependencies, cluster, desiredObject, objects.secrets.layout),
+  );
   const observation: Observation = {
     nowMs,
     cluster: {
-      ...settingsOf(cluster, objects),
+      ...clusterSettings(cluster, objects),
       isRestricted: restricted,
       outside,
       tls,
       ...(auth && { auth }),
       ...(deletion && { deletion }),
     },
-    latched,
+    recorded,
     statefulSet: statefulSet && {
       ...statefulSet,
       ...claimTemplateState(cluster, objects),
       ...observeLimits(cluster, objects, pods, change),
-      ...(trouble !== undefined && { trouble }),
+      ...(problem !== undefined && { problem }),
     },
     pods,
-    claims: await observeClaims(world, cluster, objects),
+    claims: await observeClaims(dependencies, cluster, objects),
     members,
-    ...(filling && { filling }),
+    ...(seedRestore && { seedRestore }),
     ...(replacement && { replacement }),
     ...(recovery && { recovery }),
     ...(source && { takeOver: source.takeOver }),
-    objects: partStates,
-    orphanedObjects: orphanedObjects(world, cluster).map(({ label }) => label),
-    refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
-    ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
+    objects: objectStates,
+    orphanedObjects: orphanedObjects(dependencies, cluster).map(({ label }) => label),
+    refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),
+    ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
-  const checked = await withDryRuns(world.client, cluster, objects, observation);
-  return { observation: checked, objects, parts, ...(source && { preferredClient: () => sourceClient(source, pods) }) };
+  const checked = await withDryRuns(dependencies.client, cluster, objects, observation);
+  return {
+    observation: checked,
+    objects,
+    desiredResources,
+    ...(source && { preferredClient: () => sourceClient(source, pods) }),
+  };
 }
 
-function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
+function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
   const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
   const { replicas, paused, bootstrap } = cluster.spec;
   return {
     name,
     uid,
     generation,
-    wanted: replicas,
+    desired: replicas,
     paused,
-    held: finalizers.includes(FINALIZERS.cluster),
+    hasFinalizer: finalizers.includes(FINALIZERS.cluster),
     ...spaceSettings(cluster),
     ...renewalSettings(cluster, objects),
     restore: seedSnapshot(cluster) !== undefined,
@@ -151,7 +169,7 @@ function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster
 }
 
 /** A pod and the result of probing its process. */
-interface Look {
+interface PodProbe {
   readonly ordinal: number;
   readonly pod: StoredPod;
   readonly process: Process;
@@ -160,37 +178,37 @@ interface Look {
 function observedPods(
   cluster: EtcdCluster,
   { statefulSet }: ClusterObjects,
-  looks: readonly Look[],
-  { silences, progress }: Pick<ObserverMemory, "silences" | "progress">,
+  probes: readonly PodProbe[],
+  { unresponsive, progress }: Pick<ObserverTrackers, "unresponsive" | "progress">,
   nowMs: number,
 ): readonly Pod[] {
-  const silent = looks.filter(({ process }) => process.kind === "Unreachable").map(({ pod }) => pod);
-  const silence = silences.note(cluster.metadata.uid, silent, nowMs);
+  const unreachable = probes.filter(({ process }) => process.kind === "Unreachable").map(({ pod }) => pod);
+  const unresponsiveSince = unresponsive.update(cluster.metadata.uid, unreachable, nowMs);
   const reports = new Map(
-    looks.map(({ pod, process }) => [pod.metadata.uid, "progress" in process ? process.progress : undefined]),
+    probes.map(({ pod, process }) => [pod.metadata.uid, "progress" in process ? process.progress : undefined]),
   );
-  const marks = progress.note(cluster.metadata.uid, reports, nowMs);
-  return looks.map(({ ordinal, pod, process }) => {
-    const mark = marks.get(pod.metadata.uid);
-    const silentSinceMs = silence.get(pod.metadata.uid);
-    const seen = observedPod(ordinal, pod, cluster, statefulSet);
+  const progressRecords = progress.update(cluster.metadata.uid, reports, nowMs);
+  return probes.map(({ ordinal, pod, process }) => {
+    const progressRecord = progressRecords.get(pod.metadata.uid);
+    const silentSinceMs = unresponsiveSince.get(pod.metadata.uid);
+    const podObject = observedPod(ordinal, pod, cluster, statefulSet);
     return {
-      ...seen,
+      ...podObject,
       ...(silentSinceMs !== undefined && { silentSinceMs }),
-      ...(mark && { progressedMs: mark.atMs }),
+      ...(progressRecord && { progressedMs: progressRecord.atMs }),
       process,
     };
   });
 }
 
 /** Whether a refusal is obsolete because its object is in the desired state, as after the spec change is reverted. */
-function isDone(objects: readonly ClusterObject[], refused: Refusal["key"]): boolean {
+function isRefusalObsolete(objects: readonly ClusterObject[], refused: Refusal["key"]): boolean {
   return objects.some(({ kind, name, state }) => {
     return state === "AsWanted" && refusalKey({ kind: "ApplyObject", object: kind, name }) === refused;
   });
 }
 
-function latchedOf(cluster: EtcdCluster, objects: ClusterObjects): Latched {
+function recordedState(cluster: EtcdCluster, objects: ClusterObjects): RecordedState {
   const { status } = cluster;
   const autoGrowSize = status?.autoGrowSize ?? adoptedRecord(cluster, objects).autoGrowSize;
   const { clusterID, seed, operation, quorumLostAt, voters, learners, members } = status ?? {};
@@ -198,7 +216,7 @@ function latchedOf(cluster: EtcdCluster, objects: ClusterObjects): Latched {
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
     ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
-    ...(operation && { operation: operationOf(operation) }),
+    ...(operation && { operation: parseOperation(operation) }),
     ...(quorumLostAt !== undefined && { quorumLostAt }),
     ...(voters !== undefined && { voters }),
     ...(learners !== undefined && { learners }),
@@ -208,8 +226,8 @@ function latchedOf(cluster: EtcdCluster, objects: ClusterObjects): Latched {
   };
 }
 
-function operationOf(written: NonNullable<NonNullable<EtcdCluster["status"]>["operation"]>): Operation {
-  const { type, phase, target, memberID, podUid, startedAt, attempt } = written;
+function parseOperation(stored: NonNullable<NonNullable<EtcdCluster["status"]>["operation"]>): Operation {
+  const { type, phase, target, memberID, podUid, startedAt, attempt } = stored;
   return {
     type,
     phase: phase as Step["kind"],

@@ -4,9 +4,9 @@ import type { Deletion, DeletionBackup } from "../../../plan/cluster/observation
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdBackup } from "../../../types/etcd-backup.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { saysUnreadable } from "../../../types/job-error-code.ts";
+import { isUnreadableReason } from "../../../types/job-error-code.ts";
 import {
-  comparedBackupName,
+  comparisonBackupName,
   finalBackupName,
   FINALIZERS,
   ordinalOfPod,
@@ -14,27 +14,27 @@ import {
   statefulSetName,
 } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { isOwnerless } from "../../own-object.ts";
 
 /** Observes a cluster's deletion: its policy and the progress of its final backup. Undefined if it is not deleted. */
 export async function observeClusterDeletion(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { claims }: Pick<ClusterObjects, "claims">,
 ): Promise<Deletion | undefined> {
   const { name, namespace, uid, deletionTimestamp } = cluster.metadata;
   if (deletionTimestamp === undefined) return undefined;
-  const named = (backupName: string): DeletionBackup | undefined => {
-    const backup = world.informers.backups.get(keyText({ namespace, name: backupName }));
+  const findBackup = (backupName: string): DeletionBackup | undefined => {
+    const backup = dependencies.informers.backups.get(keyText({ namespace, name: backupName }));
     return backup && observedBackup(cluster, backup);
   };
-  const finalBackup = named(finalBackupName(name, uid));
+  const finalBackup = findBackup(finalBackupName(name, uid));
   return {
     policy: cluster.spec.deletionPolicy,
     startedMs: Date.parse(deletionTimestamp),
-    isOrphaning: await isOrphaning(world, cluster),
-    volumeBackups: claims.flatMap(({ ordinal }) => named(comparedBackupName(name, uid, ordinal)) ?? []),
+    isOrphaning: await isOrphaning(dependencies, cluster),
+    volumeBackups: claims.flatMap(({ ordinal }) => findBackup(comparisonBackupName(name, uid, ordinal)) ?? []),
     ...(finalBackup && { finalBackup }),
   };
 }
@@ -43,7 +43,7 @@ export async function observeClusterDeletion(
  * The garbage collector removes the owner references and then its finalizer, possibly before the operator looks. The dependents
  * are read from the API server, because their caches may be older than that of the cluster.
  */
-async function isOrphaning({ client }: ControllerWorld, { metadata }: EtcdCluster): Promise<boolean> {
+async function isOrphaning({ client }: ControllerDependencies, { metadata }: EtcdCluster): Promise<boolean> {
   const { name, namespace, finalizers = [] } = metadata;
   if (finalizers.includes(FINALIZERS.orphan)) return true;
   const dependents = await Promise.all([
@@ -63,13 +63,13 @@ function observedBackup(cluster: EtcdCluster, backup: EtcdBackup): DeletionBacku
     raftTerm: status?.raftTerm ?? 0,
     raftIndex: status?.raftIndex ?? 0,
     message: status?.message ?? "it has not started",
-    ...stateOf(cluster, backup),
+    ...backupState(cluster, backup),
   };
 }
 
-type State = Pick<DeletionBackup, "state"> & { readonly message?: string };
+type BackupState = Pick<DeletionBackup, "state"> & { readonly message?: string };
 
-function stateOf(cluster: EtcdCluster, { spec, status }: EtcdBackup): State {
+function backupState(cluster: EtcdCluster, { spec, status }: EtcdBackup): BackupState {
   const reason = findCondition(status?.conditions, "Failed")?.reason;
   if (spec.fromVolume !== true) return { state: "Failed", message: "it was requested while members accepted writes" };
   switch (status?.phase) {
@@ -82,7 +82,7 @@ function stateOf(cluster: EtcdCluster, { spec, status }: EtcdBackup): State {
       return { state: status.logTrouble === undefined ? "Whole" : "Unreadable" };
     case "Failed":
       if (reason === "VolumeEmpty") return { state: "Empty" };
-      return { state: saysUnreadable(reason) ? "Unreadable" : "Failed" };
+      return { state: isUnreadableReason(reason) ? "Unreadable" : "Failed" };
     case "Completed":
     case "Running":
       return { state: reason === "FailedCreate" ? "Blocked" : "Pending" };

@@ -1,7 +1,7 @@
 import type { MemberLimits, Observation, Pod, StatefulSet } from "../../../plan/cluster/observation.ts";
-import { quotaBytes, quotaOf } from "../../../resources/server-arguments.ts";
+import { quotaBytes, quotaFromCommand } from "../../../resources/server-arguments.ts";
 import type { TemplateChange } from "../../../resources/template-change.ts";
-import { wasFounded } from "../../../types/cluster-life.ts";
+import { wasBootstrapped } from "../../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { quantityValue } from "../../../types/quantity.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
@@ -12,23 +12,23 @@ export function observeLimits(
   objects: ClusterObjects,
   pods: readonly Pod[],
   change: TemplateChange | undefined,
-): Pick<StatefulSet, keyof MemberLimits | "wantedLimits"> {
+): Pick<StatefulSet, keyof MemberLimits | "desiredLimits"> {
   const running = objects.pods.filter(({ pod }) => {
     return pods.some(({ uid, process }) => uid === pod.metadata.uid && process.kind === "Running");
   });
   const ifLower = (limit: Quantity): MemberLimits =>
-    running.some(({ pod }) => bytesOf(limit) < bytesOf(limitsOf(pod).memory))
-      ? { lowerMemoryBytes: bytesOf(limit) }
+    running.some(({ pod }) => toBytes(limit) < toBytes(podLimits(pod).memory))
+      ? { lowerMemoryBytes: toBytes(limit) }
       : {};
-  const { quota, memory } = limitsOf(objects.statefulSet?.spec?.template);
+  const { quota, memory } = podLimits(objects.statefulSet?.spec?.template);
   const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...ifLower(memory) };
-  if (!change || change.by === "None") return applied;
-  const wantedMemory = ifLower(spec.resources?.limits?.["memory"]);
-  return { ...applied, wantedLimits: { quotaBytes: quotaBytes(spec, change.settled.quota), ...wantedMemory } };
+  if (!change || change.cause === "None") return applied;
+  const desiredMemory = ifLower(spec.resources?.limits?.["memory"]);
+  return { ...applied, desiredLimits: { quotaBytes: quotaBytes(spec, change.preserved.quota), ...desiredMemory } };
 }
 
 /** What the operator sees of a cluster's members. `trouble` says why the StatefulSet cannot create a pod. */
-type MemberState = Pick<Observation, "pods" | "members"> & { readonly trouble: string | undefined };
+type MemberState = Pick<Observation, "pods" | "members"> & { readonly problem: string | undefined };
 
 /**
  * The cluster that the pod template is made from. While the members' sizes are unknown, it has the template's quota and
@@ -40,21 +40,21 @@ export function withoutUncheckedLimits(
   change: TemplateChange | undefined,
   state: MemberState,
 ): EtcdCluster {
-  if (change?.by !== "Spec" || !wasFounded(cluster) || areSizesKnown(cluster, state)) return cluster;
+  if (change?.cause !== "Spec" || !wasBootstrapped(cluster) || areSizesKnown(cluster, state)) return cluster;
   const { spec } = cluster;
-  const { quota = 0, memory } = limitsOf(statefulSet?.spec?.template);
-  const { memory: wantedMemory, ...otherLimits } = spec.resources?.limits ?? {};
-  const keepsQuota = quotaBytes(spec, change.settled.quota) < quota;
-  const keepsMemory = bytesOf(wantedMemory) < bytesOf(memory) && !mayNeedLessMemory(state);
+  const { quota = 0, memory } = podLimits(statefulSet?.spec?.template);
+  const { memory: desiredMemory, ...otherLimits } = spec.resources?.limits ?? {};
+  const keepsQuota = quotaBytes(spec, change.preserved.quota) < quota;
+  const keepsMemory = toBytes(desiredMemory) < toBytes(memory) && !mayNeedLessMemory(state);
   if (!keepsQuota && !keepsMemory) return cluster;
   const limits = { ...otherLimits, ...(memory !== undefined && { memory }) };
-  const kept = {
+  const preserved = {
     ...(keepsQuota && { server: { ...spec.server, quotaBackendBytes: String(quota) } }),
     ...(keepsMemory && { resources: { ...spec.resources, limits } }),
   };
   // The template must not record the spec's generation as its source, or the rest would count as an operator upgrade.
   const metadata = { ...cluster.metadata, generation: -(cluster.metadata.generation ?? 0) };
-  return { ...cluster, metadata, spec: { ...spec, ...kept } };
+  return { ...cluster, metadata, spec: { ...spec, ...preserved } };
 }
 
 function areSizesKnown({ status }: EtcdCluster, { pods, members }: MemberState): boolean {
@@ -65,20 +65,20 @@ function areSizesKnown({ status }: EtcdCluster, { pods, members }: MemberState):
 }
 
 /** Whether the current memory limit may be what keeps a pod from being created or scheduled. */
-function mayNeedLessMemory({ pods, trouble }: MemberState): boolean {
-  return trouble !== undefined || pods.some((pod) => pod.isUnscheduled === true && /memory/i.test(pod.trouble ?? ""));
+function mayNeedLessMemory({ pods, problem }: MemberState): boolean {
+  return problem !== undefined || pods.some((pod) => pod.isUnscheduled === true && /memory/i.test(pod.problem ?? ""));
 }
 
 type Quantity = number | string | undefined;
 
-function limitsOf(pod: Pick<StoredPod, "spec"> | undefined): {
+function podLimits(pod: Pick<StoredPod, "spec"> | undefined): {
   readonly quota: number | undefined;
   readonly memory: Quantity;
 } {
   const container = pod?.spec?.containers[0];
-  return { quota: quotaOf(container?.command ?? []), memory: container?.resources?.limits?.["memory"] };
+  return { quota: quotaFromCommand(container?.command ?? []), memory: container?.resources?.limits?.["memory"] };
 }
 
-function bytesOf(limit: Quantity): number {
+function toBytes(limit: Quantity): number {
   return quantityValue(limit ?? "") ?? Infinity;
 }

@@ -1,22 +1,22 @@
 import { keyText } from "../../../kube/object-key.ts";
-import { outsideAddresses, type OutsideAddress } from "../../../resources/outside-addresses.ts";
+import { externalAddresses, type ExternalAddress } from "../../../resources/outside-addresses.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { clientServiceName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { ownObject } from "../../own-object.ts";
 
 /**
  * Returns the addresses at which clients outside Kubernetes reach the members, from the client Service and the pods.
  */
-export function observeOutside(
-  { informers }: Pick<ControllerWorld, "informers">,
+export function observeExternalAddresses(
+  { informers }: Pick<ControllerDependencies, "informers">,
   cluster: EtcdCluster,
   { pods }: Pick<ClusterObjects, "pods">,
-): readonly OutsideAddress[] {
+): readonly ExternalAddress[] {
   const { name, namespace } = cluster.metadata;
   const service = informers.services.get(keyText({ namespace, name: clientServiceName(name) }));
-  return outsideAddresses(
+  return externalAddresses(
     ownObject(cluster, service),
     pods.map(({ pod }) => pod),
   );

@@ -5,49 +5,49 @@ import { survivorBackup } from "../../../resources/requested-backup.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdBackup } from "../../../types/etcd-backup.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { saysUnreadable } from "../../../types/job-error-code.ts";
+import { isUnreadableReason } from "../../../types/job-error-code.ts";
 import { podName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 
 /** Observes the recovery that `spec.recovery` requests, and the progress of its backups. */
 export function observeRecovery(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { pods }: ClusterObjects,
 ): Recovery | undefined {
   const { recovery } = cluster.spec;
   if (!recovery) return undefined;
   const backups = pods.flatMap(({ ordinal }) => {
-    const backup = backupOfSurvivor(world, cluster, ordinal);
+    const backup = findSurvivorBackup(dependencies, cluster, ordinal);
     return backup ? [observedBackup(cluster, ordinal, backup)] : [];
   });
   const id = recoveryId(cluster);
-  const { recoveryID, volumes: unread = [] } = cluster.status?.restoring ?? {};
-  const volumes = (id !== undefined && recoveryID === id ? unread : []).map((ordinal) => {
-    const backup = backupOfSurvivor(world, cluster, ordinal, true);
+  const { recoveryID, volumes: volumeOrdinals = [] } = cluster.status?.restoring ?? {};
+  const volumes = (id !== undefined && recoveryID === id ? volumeOrdinals : []).map((ordinal) => {
+    const backup = findSurvivorBackup(dependencies, cluster, ordinal, true);
     return { ordinal, backup: backup && observedBackup(cluster, ordinal, backup) };
   });
   return { member: recovery.member, isCurrent: id !== undefined, backups, volumes };
 }
 
 /** The EtcdBackup that the current recovery has of that member, or of its volume. */
-export function backupOfSurvivor(
-  { informers }: ControllerWorld,
+export function findSurvivorBackup(
+  { informers }: ControllerDependencies,
   cluster: EtcdCluster,
   ordinal: number,
   fromVolume = false,
 ): EtcdBackup | undefined {
-  const wanted = survivorBackup(cluster, ordinal, fromVolume);
-  return wanted && informers.backups.get(keyText(wanted.metadata));
+  const desired = survivorBackup(cluster, ordinal, fromVolume);
+  return desired && informers.backups.get(keyText(desired.metadata));
 }
 
 function observedBackup(cluster: EtcdCluster, ordinal: number, { metadata, spec, status }: EtcdBackup): SurvivorBackup {
   const { phase, revision = 0, message = "it has not started" } = status ?? {};
-  const known = { ordinal, name: metadata.name, revision };
+  const base = { ordinal, name: metadata.name, revision };
   if (spec.member !== podName(cluster.metadata.name, ordinal))
-    return { ...known, state: "Failed", message: "it is not a backup of that member" };
-  if (phase === "Failed" && saysUnreadable(findCondition(status?.conditions, "Failed")?.reason))
-    return { ...known, state: "Unreadable", message };
-  return { ...known, state: phase === "Verified" || phase === "Failed" ? phase : "Pending", message };
+    return { ...base, state: "Failed", message: "it is not a backup of that member" };
+  if (phase === "Failed" && isUnreadableReason(findCondition(status?.conditions, "Failed")?.reason))
+    return { ...base, state: "Unreadable", message };
+  return { ...base, state: phase === "Verified" || phase === "Failed" ? phase : "Pending", message };
 }

@@ -1,41 +1,47 @@
 import { keyOf } from "../../../kube/object-key.ts";
 import type { Replacement } from "../../../plan/cluster/observation.ts";
 import { recoveryId } from "../../../resources/recovery-id.ts";
-import { lifeAfter, lifeOf } from "../../../types/cluster-life.ts";
+import { incarnationAfterRestore, incarnationOf } from "../../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { EtcdRestore } from "../../../types/etcd-restore.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 
 /** Observes whether a restore in place is requested or in progress for the cluster. Undefined if it is neither. */
-export function observeReplacement(world: ControllerWorld, cluster: EtcdCluster): Replacement | undefined {
+export function observeReplacement(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+): Replacement | undefined {
   const { restoring } = cluster.status ?? {};
-  const asking = askingRestore(world, cluster);
-  const isAsked = asking !== undefined;
-  const isOfSurvivor = asking?.status?.snapshot?.member !== undefined;
-  if (!restoring) return isAsked ? { isAsked, isOfSurvivor } : undefined;
-  const restore = restoresInto(world, cluster).find(({ metadata }) => metadata.uid === restoring.restoreUID);
-  const isGivenUp =
+  const pending = pendingInPlaceRestore(dependencies, cluster);
+  const isRequested = pending !== undefined;
+  const isFromSurvivor = pending?.status?.snapshot?.member !== undefined;
+  if (!restoring) return isRequested ? { isRequested, isFromSurvivor } : undefined;
+  const restore = inPlaceRestores(dependencies, cluster).find(({ metadata }) => metadata.uid === restoring.restoreUID);
+  const isAbandoned =
     restoring.recoveryID === undefined
-      ? restore?.status?.phase === "Failed" || isGoing(restore)
+      ? restore?.status?.phase === "Failed" || isDeleted(restore)
       : restoring.recoveryID !== recoveryId(cluster);
-  return { isAsked, begun: { isGivenUp, hasWayBack: restoring.formerClusterID !== undefined } };
+  return { isRequested, begun: { isAbandoned, canRollBack: restoring.formerClusterID !== undefined } };
 }
 
 /** The restore in place that waits for the cluster to begin with it; the oldest of several. */
-export function askingRestore(world: ControllerWorld, cluster: EtcdCluster): EtcdRestore | undefined {
-  return restoresInto(world, cluster)
+export function pendingInPlaceRestore(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+): EtcdRestore | undefined {
+  return inPlaceRestores(dependencies, cluster)
     .filter((restore) => {
       const { metadata, status } = restore;
-      const isBegun = lifeOf(cluster) === lifeAfter(cluster.metadata.uid, metadata.uid);
-      const isAsking = status?.snapshot !== undefined && status.clusterUID === cluster.metadata.uid;
-      const isOver = status?.phase === "Completed" || status?.phase === "Failed";
-      return isAsking && !isOver && !isBegun && !isGoing(restore);
+      const hasBegun = incarnationOf(cluster) === incarnationAfterRestore(cluster.metadata.uid, metadata.uid);
+      const isResolved = status?.snapshot !== undefined && status.clusterUID === cluster.metadata.uid;
+      const isFinished = status?.phase === "Completed" || status?.phase === "Failed";
+      return isResolved && !isFinished && !hasBegun && !isDeleted(restore);
     })
     .toSorted((a, b) => (ageKey(a) < ageKey(b) ? -1 : 1))[0];
 }
 
-function isGoing(restore: EtcdRestore | undefined): boolean {
+function isDeleted(restore: EtcdRestore | undefined): boolean {
   return restore === undefined || restore.metadata.deletionTimestamp !== undefined;
 }
 
@@ -43,6 +49,6 @@ function ageKey({ metadata: { creationTimestamp = "", uid } }: EtcdRestore): str
   return `${creationTimestamp} ${uid}`;
 }
 
-function restoresInto({ informers }: ControllerWorld, cluster: EtcdCluster): readonly EtcdRestore[] {
+function inPlaceRestores({ informers }: ControllerDependencies, cluster: EtcdCluster): readonly EtcdRestore[] {
   return informers.restores.byIndex(BY_CLUSTER_REF, keyOf(cluster)).filter(({ spec }) => spec.inPlace);
 }

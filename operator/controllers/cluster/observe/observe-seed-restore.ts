@@ -1,31 +1,34 @@
 import { keyOf, keyText } from "../../../kube/object-key.ts";
 import type { JobOutcome } from "../../../plan/backup/job-outcome.ts";
-import type { Filling } from "../../../plan/cluster/observation.ts";
-import { isOfLife } from "../../../resources/pod-template.ts";
-import { lifeOf } from "../../../types/cluster-life.ts";
+import type { SeedRestore } from "../../../plan/cluster/observation.ts";
+import { belongsToIncarnation } from "../../../resources/pod-template.ts";
+import { incarnationOf } from "../../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { restoreJobName } from "../../../types/names.ts";
 import { seedSnapshot } from "../../../types/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { observeJob } from "../../observe-job.ts";
 
-type Caches = Pick<ControllerWorld, "informers">;
-type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
+type Caches = Pick<ControllerDependencies, "informers">;
+type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
 
 /**
  * Observes the restore of a backup into the first member's volume. Undefined if the cluster does not bootstrap from a
  * backup, or already has its cluster id.
  */
-export async function observeSeedRestore(world: Looking, cluster: EtcdCluster): Promise<Filling | undefined> {
+export async function observeSeedRestore(
+  dependencies: ObserverDependencies,
+  cluster: EtcdCluster,
+): Promise<SeedRestore | undefined> {
   const snapshot = seedSnapshot(cluster);
   if (!snapshot) return undefined;
   const { name } = snapshot.storeRef;
   return {
     store: name,
-    hasStore: world.informers.stores.get(keyText({ namespace: cluster.metadata.namespace, name })) !== undefined,
-    job: await restoreJobOutcome(world, cluster),
+    hasStore: dependencies.informers.stores.get(keyText({ namespace: cluster.metadata.namespace, name })) !== undefined,
+    job: await restoreJobOutcome(dependencies, cluster),
   };
 }
 
@@ -33,16 +36,17 @@ export async function observeSeedRestore(world: Looking, cluster: EtcdCluster): 
  * How the Job stands that fills the volume of a cluster's first member. What one of an earlier restore in place comes to says
  * nothing of this one: it is over, without a result.
  */
-export async function restoreJobOutcome(world: Looking, cluster: EtcdCluster): Promise<JobOutcome> {
-  const pods = world.informers.pods.byIndex(BY_CLUSTER, keyOf(cluster));
-  const job = restoreJobOf(world, cluster);
-  const outcome = await observeJob(world, job, pods);
-  const isEarlier = cluster.status?.restoring && job?.spec && !isOfLife(job.spec.template, lifeOf(cluster));
+export async function restoreJobOutcome(dependencies: ObserverDependencies, cluster: EtcdCluster): Promise<JobOutcome> {
+  const pods = dependencies.informers.pods.byIndex(BY_CLUSTER, keyOf(cluster));
+  const job = findRestoreJob(dependencies, cluster);
+  const outcome = await observeJob(dependencies, job, pods);
+  const isEarlier =
+    cluster.status?.restoring && job?.spec && !belongsToIncarnation(job.spec.template, incarnationOf(cluster));
   return isEarlier && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
 }
 
 /** That Job, unless it is of an earlier cluster of that name. */
-export function restoreJobOf({ informers }: Caches, { metadata }: EtcdCluster): StoredJob | undefined {
+export function findRestoreJob({ informers }: Caches, { metadata }: EtcdCluster): StoredJob | undefined {
   const { name, namespace, uid } = metadata;
   const job = informers.jobs.get(keyText({ namespace, name: restoreJobName(name) }));
   return job?.metadata.ownerReferences?.some((owner) => owner.uid === uid) === true ? job : undefined;

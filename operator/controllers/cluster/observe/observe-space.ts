@@ -1,5 +1,5 @@
 import type { Cluster } from "../../../plan/cluster/observation.ts";
-import { wasFounded } from "../../../types/cluster-life.ts";
+import { wasBootstrapped } from "../../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { DefragmentMode } from "../../../types/maintenance-schema.ts";
 
@@ -19,6 +19,6 @@ export function spaceSettings(
 function defragmentMode(cluster: EtcdCluster): DefragmentMode {
   const { spec, status } = cluster;
   if (spec.maintenance?.defragment !== undefined) return spec.maintenance.defragment;
-  if (wasFounded(cluster)) return status?.maintenance?.defragment ?? "Disabled";
+  if (wasBootstrapped(cluster)) return status?.maintenance?.defragment ?? "Disabled";
   return spec.bootstrap?.adopt === undefined ? "Automatic" : "Disabled";
 }

@@ -1,7 +1,7 @@
 import type { Claim, Cluster, StatefulSet } from "../../../plan/cluster/observation.ts";
 import { quotaBytes } from "../../../resources/server-arguments.ts";
 import { isSuperseded, isTemplateOutdated, renewalCause } from "../../../resources/volume-renewal.ts";
-import { grownQuotaBytes, renewsVolumes, wantedVolumeSize } from "../../../resources/volume-size.ts";
+import { grownQuotaBytes, renewsVolumes, desiredVolumeSize } from "../../../resources/volume-size.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { quantityValue } from "../../../types/quantity.ts";
 import type { ClusterObjects, StoredClaim } from "../cluster-objects.ts";
@@ -13,7 +13,7 @@ export function renewalSettings(
 ): Pick<Cluster, "renewsVolumes" | "newQuotaBytes"> {
   const mode = renewsVolumes(cluster) ? { renewsVolumes: true } : {};
   if (claims.every(({ claim }) => renewalCause(cluster, claim) === undefined)) return mode;
-  const diskBytes = quantityValue(wantedVolumeSize(cluster)) ?? 0;
+  const diskBytes = quantityValue(desiredVolumeSize(cluster)) ?? 0;
   return { ...mode, newQuotaBytes: grownQuotaBytes(cluster, diskBytes) ?? quotaBytes(cluster.spec, { diskBytes }) };
 }
 

@@ -1,7 +1,7 @@
 import { secretText } from "../../../certificates/secret-data.ts";
 import { isAuthEnabled } from "../../../etcd/authentication.ts";
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
-import { resultOf } from "../../../etcd/etcd-failure.ts";
+import { toEtcdResult } from "../../../etcd/etcd-failure.ts";
 import { isLoginRefusal } from "../../../etcd/external-etcd.ts";
 import { memberHealth } from "../../../etcd/member-health.ts";
 import { listMembers } from "../../../etcd/member-operations.ts";
@@ -11,7 +11,7 @@ import type { SourceMember, TakeOver } from "../../../plan/cluster/takeover/obse
 import { quotaBytes } from "../../../resources/server-arguments.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { isTakingOver, type TakeOverSpec } from "../../../types/takeover-schema.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { externalSecret } from "../../external-secret.ts";
 import { observedMembers } from "./probe-members.ts";
 
@@ -26,40 +26,40 @@ export interface ObservedTakeOver {
 
 /** Undefined unless a takeover is asked for or in progress. `known` is the member list, if one of our members has given it. */
 export async function observeTakeOver(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  known: readonly Member[] | undefined,
+  ownMemberList: readonly Member[] | undefined,
 ): Promise<ObservedTakeOver | undefined> {
   const { metadata, spec, status } = cluster;
-  const asked = spec.bootstrap?.takeOver;
+  const request = spec.bootstrap?.takeOver;
   const isBegun = isTakingOver(status);
   // A restore in place removes the cluster ID for a while.
   const hasOwnData =
     status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || status?.restoring !== undefined;
-  if (!asked || (!isBegun && (hasOwnData || spec.bootstrap?.adopt !== undefined))) return undefined;
+  if (!request || (!isBegun && (hasOwnData || spec.bootstrap?.adopt !== undefined))) return undefined;
   const settings = {
-    goal: asked.goal,
+    goal: request.goal,
     isBegun,
     release: spec.server.compatibility ?? "v3.6",
     quotaBytes: quotaBytes(spec),
     hasTlsMode: spec.tls?.mode !== undefined,
   };
   const isIdle =
-    !isBegun && (asked.goal === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
-  if (isIdle) return { takeOver: settings, members: undefined, clients: world.members };
-  const { clients, trouble: ofSecret } = await logIn(world, metadata.namespace, asked);
-  const listed = known ?? (await listSource(clients, cluster, asked));
+    !isBegun && (request.goal === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
+  if (isIdle) return { takeOver: settings, members: undefined, clients: dependencies.members };
+  const { clients, problem: secretProblem } = await logIn(dependencies, metadata.namespace, request);
+  const listed = ownMemberList ?? (await listSource(clients, cluster, request));
   const probed =
     typeof listed === "string" ? undefined : await Promise.all(listed.map((member) => probe(clients, cluster, member)));
   // The endpoints may lead to another cluster by now.
-  const isOther = isBegun && !known && !probed?.some(({ source }) => source?.kind === "Running");
-  const ofList =
-    typeof listed === "string" ? listed : isOther ? "no member of the recorded cluster responds" : undefined;
-  const auth = isBegun || !probed ? {} : await askAuth(clients, probed);
-  const trouble = ofSecret ?? ofList;
+  const isOtherCluster = isBegun && !ownMemberList && !probed?.some(({ source }) => source?.kind === "Running");
+  const listProblem =
+    typeof listed === "string" ? listed : isOtherCluster ? "no member of the recorded cluster responds" : undefined;
+  const auth = isBegun || !probed ? {} : await checkSourceAuth(clients, probed);
+  const problem = secretProblem ?? listProblem;
   return {
-    takeOver: { ...settings, ...auth, ...(trouble !== undefined && { trouble }) },
-    members: isOther ? undefined : probed,
+    takeOver: { ...settings, ...auth, ...(problem !== undefined && { trouble: problem }) },
+    members: isOtherCluster ? undefined : probed,
     clients,
   };
 }
@@ -73,26 +73,28 @@ export function sourceClient(
   pods: readonly Pod[],
 ): ReturnType<MemberClients["of"]> | undefined {
   const healthy = members.flatMap(({ source }) => (source?.kind === "Running" && source.healthy ? [source] : []));
-  const hasOwn = pods.some(({ process }) => process.kind === "Running" && process.healthy && !process.isLearner);
-  const chosen = healthy.find(({ isLeader }) => isLeader) ?? (hasOwn ? undefined : healthy[0]);
+  const hasHealthyOwnVoter = pods.some(
+    ({ process }) => process.kind === "Running" && process.healthy && !process.isLearner,
+  );
+  const chosen = healthy.find(({ isLeader }) => isLeader) ?? (hasHealthyOwnVoter ? undefined : healthy[0]);
   return chosen && clients.of(chosen.clientUrl);
 }
 
 /** Without the Secret, the operator goes on without a login: uninstalling the source may have deleted it. */
 async function logIn(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   namespace: string,
   { userSecretRef, passwordKey }: TakeOverSpec,
-): Promise<{ readonly clients: MemberClients; readonly trouble?: string }> {
-  if (!userSecretRef) return { clients: world.members };
-  const secret = await externalSecret(world, namespace, userSecretRef.name);
-  if (!("data" in secret)) return { clients: world.members, trouble: secret.message };
+): Promise<{ readonly clients: MemberClients; readonly problem?: string }> {
+  if (!userSecretRef) return { clients: dependencies.members };
+  const secret = await externalSecret(dependencies, namespace, userSecretRef.name);
+  if (!("data" in secret)) return { clients: dependencies.members, problem: secret.message };
   const [name = "root", password] = ["username", passwordKey].map((key) =>
     Object.hasOwn(secret.data, key) ? secretText(secret.data, key)?.replace(/\r?\n$/, "") : undefined,
   );
-  if (password !== undefined) return { clients: world.members.as({ name, password }) };
-  const trouble = `the Secret ${userSecretRef.name} has no key ${passwordKey}: set spec.bootstrap.takeOver.passwordKey`;
-  return { clients: world.members, trouble };
+  if (password !== undefined) return { clients: dependencies.members.withLogin({ name, password }) };
+  const problem = `the Secret ${userSecretRef.name} has no key ${passwordKey}: set spec.bootstrap.takeOver.passwordKey`;
+  return { clients: dependencies.members, problem };
 }
 
 /** The source's member list, or why there is none. */
@@ -101,9 +103,9 @@ async function listSource(
   { metadata, status }: EtcdCluster,
   { endpoints }: TakeOverSpec,
 ): Promise<readonly Member[] | string> {
-  const outside = endpoints.find((url) => namespaceUrl(url, metadata.namespace) === undefined);
-  if (outside !== undefined)
-    return `${outside} is not a plain URL of a Service in this namespace: use "kubectl kvorum import" instead`;
+  const invalidUrl = endpoints.find((url) => namespaceUrl(url, metadata.namespace) === undefined);
+  if (invalidUrl !== undefined)
+    return `${invalidUrl} is not a plain URL of a Service in this namespace: use "kubectl kvorum import" instead`;
   const recorded = isTakingOver(status) ? (status?.takeOver?.members ?? []).map(({ clientURL }) => clientURL) : [];
   const urls = [...recorded, ...endpoints].flatMap((url) => namespaceUrl(url, metadata.namespace) ?? []);
   const listed = await listMembers(clients.of(...urls));
@@ -129,7 +131,7 @@ async function probe(
         }
       : { kind: "Silent", message: "does not respond" };
   // A member may also advertise a Service, through which another member answers.
-  for (const [at, clientUrl] of urls.entries()) {
+  for (const [index, clientUrl] of urls.entries()) {
     const health = await memberHealth({ client: clients.of(clientUrl), peerUrl: "", version: "" });
     if (
       health.kind === "Running" &&
@@ -139,20 +141,20 @@ async function probe(
       return { ...member, isNeighbor, source: { ...health, clientUrl } };
     const isRefused =
       health.kind === "LoginRequired" || (health.kind === "Unreachable" && isLoginRefusal(health.message));
-    if (isRefused && at === 0) source = { kind: "Unusable", message: `refuses the login: ${LOGIN_REMEDY}` };
+    if (isRefused && index === 0) source = { kind: "Unusable", message: `refuses the login: ${LOGIN_REMEDY}` };
   }
   return { ...member, isNeighbor, source };
 }
 
 /** Whether the source has authentication enabled, and whether the login may change its members. */
-async function askAuth(
+async function checkSourceAuth(
   clients: MemberClients,
   members: readonly Member[],
 ): Promise<Pick<TakeOver, "hasAuth" | "trouble">> {
   const urls = members.flatMap(({ source }) => (source?.kind === "Running" ? [source.clientUrl] : []));
   if (urls.length === 0) return {};
   const client = clients.of(...urls);
-  const asRoot = await resultOf("listing the users", client.auth.userList({}));
+  const asRoot = await toEtcdResult("listing the users", client.auth.userList({}));
   const enabled = asRoot.ok ? await isAuthEnabled(client) : asRoot;
   if (enabled.ok) return { hasAuth: enabled.value };
   const { message } = enabled.failure;

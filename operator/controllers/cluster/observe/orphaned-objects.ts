@@ -1,4 +1,4 @@
-import { BRIEFLY } from "../../../kube/api-call.ts";
+import { SHORT_CALL_LIMITS } from "../../../kube/api-call.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
 import type { Informer } from "../../../kube/informer.ts";
 import {
@@ -14,13 +14,13 @@ import {
 import type { KubeObject } from "../../../kube/kube-object.ts";
 import { keyOf } from "../../../kube/object-key.ts";
 import type { ResourceKind } from "../../../kube/resource-kind.ts";
-import { isOfCluster } from "../../../resources/pod-template.ts";
+import { belongsToCluster } from "../../../resources/pod-template.ts";
 import { ownerReference } from "../../../resources/written-meta.ts";
 import { MAX_REPLICAS } from "../../../types/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { clusterSecretNames, statefulSetName } from "../../../types/names.ts";
 import { clusterObjects } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { isOwnerless } from "../../own-object.ts";
 
@@ -29,7 +29,7 @@ export interface OrphanedObject {
   /** Its kind and name. */
   readonly label: string;
   /** Makes it the cluster's, or deletes it so that the cluster can create its own. */
-  readonly take: () => Promise<void>;
+  readonly reclaim: () => Promise<void>;
 }
 
 /**
@@ -37,40 +37,44 @@ export interface OrphanedObject {
  * can adopt them. The StatefulSet and its pods are replaced instead, because they have the former UID in immutable
  * fields. Deleting them keeps the claims.
  */
-export function orphanedObjects(world: ControllerWorld, cluster: EtcdCluster): readonly OrphanedObject[] {
-  const { informers } = world;
+export function orphanedObjects(dependencies: ControllerDependencies, cluster: EtcdCluster): readonly OrphanedObject[] {
+  const { informers } = dependencies;
   const { name, uid } = cluster.metadata;
   const ownerless = <T extends KubeObject>(informer: Informer<T>): readonly T[] =>
-    informer.byIndex(BY_CLUSTER, keyOf(cluster)).filter((object) => isOwnerless(name, object) && isStaying(object));
-  const kept = <T extends KubeObject>(kind: ResourceKind<T>, informer: Informer<T>, names?: readonly string[]) =>
+    informer
+      .byIndex(BY_CLUSTER, keyOf(cluster))
+      .filter((object) => isOwnerless(name, object) && isNotTerminating(object));
+  const adoptable = <T extends KubeObject>(kind: ResourceKind<T>, informer: Informer<T>, names?: readonly string[]) =>
     ownerless(informer)
       .filter(({ metadata }) => names?.includes(metadata.name) ?? true)
-      .map((object) => toOwn(world, cluster, { kind, informer }, object));
+      .map((object) => orphanToAdopt(dependencies, cluster, { kind, informer }, object));
   const sets = ownerless(informers.statefulSets).filter(({ metadata }) => metadata.name === statefulSetName(name));
-  const pods = clusterObjects(informers, cluster).pods.filter(({ pod }) => !isOfCluster(pod, uid) && isStaying(pod));
+  const pods = clusterObjects(informers, cluster).pods.filter(
+    ({ pod }) => !belongsToCluster(pod, uid) && isNotTerminating(pod),
+  );
   return [
     // The Secrets of EtcdUsers have the same labels.
-    ...kept(secretKind, informers.secrets, clusterSecretNames(name, MAX_REPLICAS)),
-    ...kept(serviceAccountKind, informers.serviceAccounts),
-    ...kept(serviceKind, informers.services),
-    ...kept(configMapKind, informers.configMaps),
-    ...kept(networkPolicyKind, informers.networkPolicies),
-    ...kept(disruptionBudgetKind, informers.disruptionBudgets),
+    ...adoptable(secretKind, informers.secrets, clusterSecretNames(name, MAX_REPLICAS)),
+    ...adoptable(serviceAccountKind, informers.serviceAccounts),
+    ...adoptable(serviceKind, informers.services),
+    ...adoptable(configMapKind, informers.configMaps),
+    ...adoptable(networkPolicyKind, informers.networkPolicies),
+    ...adoptable(disruptionBudgetKind, informers.disruptionBudgets),
     ...sets.map((set) =>
-      set.spec && isOfCluster(set.spec.template, uid)
-        ? toOwn(world, cluster, { kind: statefulSetKind, informer: informers.statefulSets }, set)
-        : toDelete(world, statefulSetKind, set),
+      set.spec && belongsToCluster(set.spec.template, uid)
+        ? orphanToAdopt(dependencies, cluster, { kind: statefulSetKind, informer: informers.statefulSets }, set)
+        : orphanToDelete(dependencies, statefulSetKind, set),
     ),
-    ...pods.map(({ pod }) => toDelete(world, podKind, pod)),
+    ...pods.map(({ pod }) => orphanToDelete(dependencies, podKind, pod)),
   ];
 }
 
-function isStaying({ metadata }: KubeObject): boolean {
+function isNotTerminating({ metadata }: KubeObject): boolean {
   return metadata.deletionTimestamp === undefined;
 }
 
-function toOwn<T extends KubeObject>(
-  { client }: ControllerWorld,
+function orphanToAdopt<T extends KubeObject>(
+  { client }: ControllerDependencies,
   cluster: EtcdCluster,
   { kind, informer }: { readonly kind: ResourceKind<T>; readonly informer: Informer<T> },
   { metadata: { name, namespace = "", resourceVersion, ownerReferences = [] } }: T,
@@ -78,13 +82,14 @@ function toOwn<T extends KubeObject>(
   const patch = { metadata: { resourceVersion, ownerReferences: [...ownerReferences, ownerReference(cluster)] } };
   return {
     label: `${kind.kind} ${name}`,
-    take: async () => informer.remember(await client.mergePatch(kind, { namespace, name }, patch, BRIEFLY)),
+    reclaim: async () =>
+      informer.remember(await client.mergePatch(kind, { namespace, name }, patch, SHORT_CALL_LIMITS)),
   };
 }
 
-function toDelete({ client }: ControllerWorld, kind: ResourceKind, object: KubeObject): OrphanedObject {
+function orphanToDelete({ client }: ControllerDependencies, kind: ResourceKind, object: KubeObject): OrphanedObject {
   return {
     label: `${kind.kind} ${object.metadata.name}`,
-    take: () => deleteObject(client, kind, object, "same-object", { propagation: "Background" }),
+    reclaim: () => deleteObject(client, kind, object, "same-object", { propagation: "Background" }),
   };
 }

@@ -1,5 +1,5 @@
 import type { StoredStatefulSet } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { objectEvents } from "./object-events.ts";
 
 /**
@@ -7,8 +7,8 @@ import { objectEvents } from "./object-events.ts";
  * forbidden security context. Only the StatefulSet's events contain it. Undefined if all pods exist or no event reports
  * a failure.
  */
-export async function podCreationTrouble(
-  { client }: Pick<ControllerWorld, "client">,
+export async function podCreationProblem(
+  { client }: Pick<ControllerDependencies, "client">,
   set: StoredStatefulSet | undefined,
   pods: number,
 ): Promise<string | undefined> {
@@ -18,7 +18,7 @@ export async function podCreationTrouble(
 
 /** Why whoever makes pods could not make the last one; undefined if it could, or nothing is known. */
 export async function creationFailure(
-  client: ControllerWorld["client"],
+  client: ControllerDependencies["client"],
   kind: "StatefulSet" | "Job",
   { namespace = "", name, uid }: StoredStatefulSet["metadata"],
 ): Promise<string | undefined> {

@@ -1,13 +1,13 @@
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
-import { askIdentity, type Identity } from "../../../etcd/identity.ts";
+import { fetchIdentity, type Identity } from "../../../etcd/identity.ts";
 import { memberHealth, type MemberHealth } from "../../../etcd/member-health.ts";
 import { listMembers, type EtcdMember } from "../../../etcd/member-operations.ts";
 import type { Member, Process, Waiting } from "../../../plan/cluster/observation.ts";
-import { tlsModeOf } from "../../../resources/tls-mode.ts";
+import { podTlsMode } from "../../../resources/tls-mode.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../types/names.ts";
 import type { StoredPod } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 
 /** The pod's client URL, built from its IP address. Undefined while it has no address. */
 export function clientEndpoint(pod: StoredPod): string | undefined {
@@ -22,11 +22,11 @@ export function peerEndpoint(pod: StoredPod): string | undefined {
 function endpoint(pod: StoredPod, port: number): string | undefined {
   const ip = pod.status?.podIP;
   if (ip === undefined || ip === "") return undefined;
-  return hostUrl(ip, port, tlsModeOf(pod) !== "Disabled");
+  return hostUrl(ip, port, podTlsMode(pod) !== "Disabled");
 }
 
 /** The dependencies that probing a member needs. */
-export interface MemberPorts extends Pick<ControllerWorld, "askPeer" | "releases"> {
+export interface ProbeDependencies extends Pick<ControllerDependencies, "requestPeer" | "podVersions"> {
   readonly members: MemberClients;
 }
 
@@ -34,28 +34,36 @@ export interface MemberPorts extends Pick<ControllerWorld, "askPeer" | "releases
  * Probes the process in a pod: asks its peer port for its identity and, if it is running, checks its health. A response
  * from another pod that has taken over the address counts as Unreachable.
  */
-export async function probePod({ members, askPeer, releases }: MemberPorts, pod: StoredPod): Promise<Process> {
+export async function probePod(
+  { members, requestPeer, podVersions }: ProbeDependencies,
+  pod: StoredPod,
+): Promise<Process> {
   const peer = peerEndpoint(pod);
   const client = clientEndpoint(pod);
   if (peer === undefined || client === undefined) return { kind: "Unreachable" };
   const { uid } = pod.metadata;
-  const answer = await askIdentity(peer, askPeer);
-  if (answer.kind !== "Identity") return answer;
-  if (answer.identity.podUid !== uid)
+  const result = await fetchIdentity(peer, requestPeer);
+  if (result.kind !== "Identity") return result;
+  if (result.identity.podUid !== uid)
     return { kind: "Unreachable", message: "a different pod responds at its address" };
-  const { phase, volume, memberId, message, progress } = answer.identity;
-  const told = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
+  const { phase, volume, memberId, message, progress } = result.identity;
+  const reported = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
   switch (phase) {
     case "Waiting":
-      return { kind: "Waiting", volume, ...told, ...formerOwner(answer.identity) };
+      return { kind: "Waiting", volume, ...reported, ...formerOwner(result.identity) };
     case "Starting":
-      return { kind: "Starting", ...told, ...(progress !== undefined && { progress }) };
+      return { kind: "Starting", ...reported, ...(progress !== undefined && { progress }) };
     case "Running": {
-      const known = releases.of(uid);
-      const health = await memberHealth({ client: members.of(client), peerUrl: peer, version: known, ask: askPeer });
-      if (health.kind === "Running" && known === undefined && health.version !== "")
-        releases.remember(uid, health.version);
-      return { ...runningProcess(answer.identity, health), ...(progress !== undefined && { progress }) };
+      const cachedVersion = podVersions.get(uid);
+      const health = await memberHealth({
+        client: members.of(client),
+        peerUrl: peer,
+        version: cachedVersion,
+        sendRequest: requestPeer,
+      });
+      if (health.kind === "Running" && cachedVersion === undefined && health.version !== "")
+        podVersions.set(uid, health.version);
+      return { ...runningProcess(result.identity, health), ...(progress !== undefined && { progress }) };
     }
   }
 }
@@ -89,10 +97,10 @@ export interface ProbedPod {
 export async function readMembers(
   clients: MemberClients,
   address: ClusterAddress,
-  looks: readonly ProbedPod[],
+  probes: readonly ProbedPod[],
   clusterId: HexId | undefined,
 ): Promise<readonly Member[] | undefined> {
-  const endpoints = votersOf(looks, clusterId);
+  const endpoints = runningVoterEndpoints(probes, clusterId);
   if (endpoints.length === 0) return undefined;
   const listed = await listMembers(clients.of(...endpoints));
   return listed.ok ? observedMembers(address, listed.value) : undefined;
@@ -108,12 +116,12 @@ export function observedMembers(address: ClusterAddress, listed: readonly EtcdMe
 }
 
 /** The client URLs of the running voters, healthy ones first. With `clusterId`, only the voters of that cluster. */
-export function votersOf(looks: readonly ProbedPod[], clusterId?: HexId): readonly string[] {
-  const running = looks.flatMap(({ pod, process }) => {
-    const at = clientEndpoint(pod);
-    const isAsked =
+export function runningVoterEndpoints(probes: readonly ProbedPod[], clusterId?: HexId): readonly string[] {
+  const running = probes.flatMap(({ pod, process }) => {
+    const url = clientEndpoint(pod);
+    const isEligible =
       process.kind === "Running" && !process.isLearner && process.clusterId === (clusterId ?? process.clusterId);
-    return isAsked && at !== undefined ? [{ at, healthy: process.healthy }] : [];
+    return isEligible && url !== undefined ? [{ url, healthy: process.healthy }] : [];
   });
-  return running.toSorted((a, b) => Number(b.healthy) - Number(a.healthy)).map(({ at }) => at);
+  return running.toSorted((a, b) => Number(b.healthy) - Number(a.healthy)).map(({ url }) => url);
 }

@@ -22,19 +22,24 @@ export async function withDryRuns(
   const isRenewed = ({ renewalCause, expansion }: Claim): boolean =>
     renewalCause !== undefined || (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
   const renewed = new Set(observation.claims.filter(isRenewed).map(({ ordinal }) => ordinal));
-  const isRestoreNext = observation.replacement?.isAsked === true && !observation.replacement.begun;
-  const checkPod = async (seen: Pod): Promise<Pod> => {
-    const { ordinal, upToDate } = seen;
-    const old = pods.find((each) => each.ordinal === ordinal)?.pod;
-    if (!old || (upToDate && !renewed.has(ordinal) && !(isRestoreNext && ordinal === 0))) return seen;
-    const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, seen), podUsage(old));
-    return refused(seen, `the new pod ${seen.name}`, refusal);
+  const isRestoreNext = observation.replacement?.isRequested === true && !observation.replacement.begun;
+  const checkPod = async (observed: Pod): Promise<Pod> => {
+    const { ordinal, upToDate } = observed;
+    const old = pods.find((entry) => entry.ordinal === ordinal)?.pod;
+    if (!old || (upToDate && !renewed.has(ordinal) && !(isRestoreNext && ordinal === 0))) return observed;
+    const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, observed), podUsage(old));
+    return withRefusal(observed, `the new pod ${observed.name}`, refusal);
   };
-  const checkClaim = async (seen: Claim): Promise<Claim> => {
-    const old = claims.find(({ ordinal }) => ordinal === seen.ordinal)?.claim;
-    if (!old || !renewed.has(seen.ordinal)) return seen;
-    const refusal = await replacementRefusal(client, claimKind, memberClaim(cluster, seen.ordinal), claimUsage(old));
-    return refused(seen, `the new PVC ${old.metadata.name}`, refusal);
+  const checkClaim = async (observed: Claim): Promise<Claim> => {
+    const old = claims.find(({ ordinal }) => ordinal === observed.ordinal)?.claim;
+    if (!old || !renewed.has(observed.ordinal)) return observed;
+    const refusal = await replacementRefusal(
+      client,
+      claimKind,
+      memberClaim(cluster, observed.ordinal),
+      claimUsage(old),
+    );
+    return withRefusal(observed, `the new PVC ${old.metadata.name}`, refusal);
   };
   const [checkedPods, checkedClaims] = await Promise.all([
     Promise.all(observation.pods.map(checkPod)),
@@ -44,15 +49,15 @@ export async function withDryRuns(
 }
 
 function mayRestart({ cluster, pods, members }: Observation): boolean {
-  const votes = ({ ordinal }: Pod): boolean =>
+  const isVoter = ({ ordinal }: Pod): boolean =>
     members?.some((member) => member.ordinal === ordinal && !member.isLearner) ?? true;
-  return !cluster.paused && !cluster.deletion && pods.filter(votes).every(({ ready }) => ready);
+  return !cluster.paused && !cluster.deletion && pods.filter(isVoter).every(({ ready }) => ready);
 }
 
-function refused<T extends Pod | Claim>(seen: T, what: string, refusal: string | undefined): T {
+function withRefusal<T extends Pod | Claim>(observed: T, description: string, refusal: string | undefined): T {
   return refusal === undefined
-    ? seen
-    : { ...seen, replacementRefusal: `the API server would reject ${what} (${refusal})` };
+    ? observed
+    : { ...observed, replacementRefusal: `the API server would reject ${description} (${refusal})` };
 }
 
 /** The pod that the StatefulSet controller would create. Admission policies may look at its owner and its labels. */

@@ -6,9 +6,9 @@ import { finalBackup, survivorBackup, type RequestedBackup } from "../../../reso
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { executeRestoreInPlace, isReplacingStep } from "./restore-in-place.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
-import { restoreSeedVolume, isFillingStep } from "./restore-seed-volume.ts";
+import { executeRestoreInPlace, isInPlaceRestoreStep } from "./restore-in-place.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
+import { restoreSeedVolume, isSeedRestoreStep } from "./restore-seed-volume.ts";
 import { grantAdopt, grantJoin, grantSeed } from "./grant-permit.ts";
 import { recordStatus } from "./record-status.ts";
 import { changeMembers, DONE, type StepOutcome } from "./member-steps.ts";
@@ -22,13 +22,13 @@ import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
  * the next reconcile plans again. A StepError explains the failure to the user.
  */
 export async function executeStep(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: Step,
   observed: Observed,
 ): Promise<StepOutcome> {
-  if (isFillingStep(step)) return restoreSeedVolume(world, cluster, step, observed);
-  if (isReplacingStep(step)) return executeRestoreInPlace(world, cluster, step);
+  if (isSeedRestoreStep(step)) return restoreSeedVolume(dependencies, cluster, step, observed);
+  if (isInPlaceRestoreStep(step)) return executeRestoreInPlace(dependencies, cluster, step);
   switch (step.kind) {
     case "None":
     case "Wait":
@@ -43,30 +43,30 @@ export async function executeStep(
     case "DeleteBackup":
     case "DeleteClaim":
     case "RemoveFinalizer":
-      return changeObjects(world, cluster, step, observed);
+      return changeObjects(dependencies, cluster, step, observed);
     case "GrantAdopt":
-      await grantAdopt(world, cluster, step, observed.objects);
+      await grantAdopt(dependencies, cluster, step, observed.objects);
       await failpoint("after-grant-adopt");
       return DONE;
     case "GrantSeed":
-      return foundCluster(world, cluster, step, observed);
+      return bootstrapCluster(dependencies, cluster, step, observed);
     case "LatchSeedStarted":
-      await recordStatus(world, cluster, startedSeed(cluster));
+      await recordStatus(dependencies, cluster, startedSeed(cluster));
       await failpoint("after-latch-seed-started");
       return DONE;
     case "LatchCluster":
-      await recordStatus(world, cluster, {
+      await recordStatus(dependencies, cluster, {
         clusterID: step.clusterId,
         ...(cluster.status?.seed && startedSeed(cluster)),
       });
       await failpoint("after-latch-cluster");
       return DONE;
     case "BeginTakeOver":
-      return beginTakeOver(world, cluster, step);
+      return beginTakeOver(dependencies, cluster, step);
     case "EndTakeOver":
-      return endTakeOver(world, cluster, step, observed);
+      return endTakeOver(dependencies, cluster, step, observed);
     case "GrantJoin":
-      return permitJoin(world, cluster, step, observed);
+      return permitJoin(dependencies, cluster, step, observed);
     case "AddLearner":
     case "Promote":
     case "MoveLeader":
@@ -77,22 +77,22 @@ export async function executeStep(
     case "DisableAuth":
     case "Defragment":
     case "DisarmNoSpace": {
-      const outcome = await changeMembers(world, cluster, step, observed);
-      await failpoint(AFTER[step.kind]);
+      const outcome = await changeMembers(dependencies, cluster, step, observed);
+      await failpoint(FAILPOINT_BY_STEP[step.kind]);
       return outcome;
     }
     case "FinalBackup":
-      await requestBackup(world, finalBackup(cluster, step.ordinal, step.purpose));
+      await requestBackup(dependencies, finalBackup(cluster, step.ordinal, step.purpose));
       await failpoint("after-final-backup");
       return DONE;
     case "BackUpSurvivor":
-      await requestBackup(world, survivorBackup(cluster, step.ordinal, step.fromVolume));
+      await requestBackup(dependencies, survivorBackup(cluster, step.ordinal, step.fromVolume));
       await failpoint("after-back-up-survivor");
       return DONE;
   }
 }
 
-const AFTER = {
+const FAILPOINT_BY_STEP = {
   AddLearner: "after-add-learner",
   Promote: "after-promote",
   MoveLeader: "after-move-leader",
@@ -106,29 +106,29 @@ const AFTER = {
 } as const;
 
 /** Records the seed in the status, then sends its permit. In this order, no crash can let a second pod bootstrap. */
-async function foundCluster(
-  world: ControllerWorld,
+async function bootstrapCluster(
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: GrantSeed,
   { objects }: Observed,
 ): Promise<StepOutcome> {
-  const seed = { podUid: step.podUid, grantedAt: timestamp(world.clock.unixMs()), started: false };
-  const latched = await recordStatus(world, cluster, { seed });
+  const seed = { podUid: step.podUid, grantedAt: timestamp(dependencies.clock.unixMs()), started: false };
+  const recorded = await recordStatus(dependencies, cluster, { seed });
   await failpoint("after-latch-seed");
-  await grantSeed(world, latched, step, objects);
+  await grantSeed(dependencies, recorded, step, objects);
   await failpoint("after-grant-seed");
   return DONE;
 }
 
 async function permitJoin(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: GrantJoin,
   { observation, objects }: Observed,
 ): Promise<StepOutcome> {
-  const { members = [], latched } = observation;
-  if (latched.clusterId === undefined) throw new StepError("cannot join a member: the cluster ID is not known yet");
-  await grantJoin(world, cluster, step, { objects, members, clusterId: latched.clusterId });
+  const { members = [], recorded } = observation;
+  if (recorded.clusterId === undefined) throw new StepError("cannot join a member: the cluster ID is not known yet");
+  await grantJoin(dependencies, cluster, step, { objects, members, clusterId: recorded.clusterId });
   await failpoint("after-grant-join");
   return DONE;
 }
@@ -139,12 +139,12 @@ function startedSeed({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
 }
 
 async function requestBackup(
-  { client, informers }: ControllerWorld,
-  wanted: RequestedBackup | undefined,
+  { client, informers }: ControllerDependencies,
+  desired: RequestedBackup | undefined,
 ): Promise<void> {
-  if (!wanted) throw new StepError("cannot take the backup: the spec has no storeRef");
+  if (!desired) throw new StepError("cannot take the backup: the spec has no storeRef");
   try {
-    informers.backups.remember(await client.create(backupKind, wanted));
+    informers.backups.remember(await client.create(backupKind, desired));
   } catch (error) {
     // The backup may already exist, from an attempt before a crash.
     if (!isFault(error, "AlreadyExists")) throw error;

@@ -3,14 +3,14 @@ import type { Permit } from "../../../etcd/permit.ts";
 import { isProbedExternal } from "../../../plan/cluster/member-pod.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import type { GrantAdopt, GrantJoin, GrantSeed } from "../../../plan/cluster/step.ts";
-import { lifeOf } from "../../../types/cluster-life.ts";
+import { incarnationOf } from "../../../types/cluster-life.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { ordinalOfPod, peerUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import { clusterPeers } from "../cluster-clients.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { peerEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
 
@@ -19,38 +19,43 @@ import { StepError } from "./step-error.ts";
  * a signed message to the pod's peer port, without which a new member does not start.
  */
 export async function grantSeed(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { pod, podUid, mode }: GrantSeed,
   objects: ClusterObjects,
 ): Promise<void> {
   const ordinal = ordinalOfPod(cluster.metadata.name, pod) ?? 0;
   const initialCluster = [initialMember(cluster.metadata, ordinal)];
-  await send(world, cluster, { ...permitBase(world, cluster, pod, podUid), mode, initialCluster }, objects);
+  await send(
+    dependencies,
+    cluster,
+    { ...permitBase(dependencies, cluster, pod, podUid), mode, initialCluster },
+    objects,
+  );
 }
 
 /** Leave to go on as the member that the volume holds. */
 export async function grantAdopt(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { pod, podUid, memberId, clusterId, formerUid }: GrantAdopt,
   objects: ClusterObjects,
 ): Promise<void> {
   const ordinal = ordinalOfPod(cluster.metadata.name, pod) ?? 0;
   const permit: Permit = {
-    ...permitBase(world, cluster, pod, podUid),
+    ...permitBase(dependencies, cluster, pod, podUid),
     mode: "Adopt",
     memberId,
     etcdClusterId: clusterId,
     formerClusterUid: formerUid,
     initialCluster: [initialMember(cluster.metadata, ordinal)],
   };
-  await send(world, cluster, permit, objects);
+  await send(dependencies, cluster, permit, objects);
 }
 
 /** Leave to join as a learner that the members know already. */
 export async function grantJoin(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { pod, podUid, memberId }: GrantJoin,
   {
@@ -62,7 +67,7 @@ export async function grantJoin(
   // A successor has the place of the voter that it replaces: one entry for both.
   const ordinals = new Set(members.flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
   const permit: Permit = {
-    ...permitBase(world, cluster, pod, podUid),
+    ...permitBase(dependencies, cluster, pod, podUid),
     mode: "Join",
     memberId,
     etcdClusterId: clusterId,
@@ -73,17 +78,17 @@ export async function grantJoin(
         .map(({ id, name, peerUrls = [] }) => ({ name: name === "" ? id : name, peerUrls })),
     ],
   };
-  await send(world, cluster, permit, objects);
+  await send(dependencies, cluster, permit, objects);
 }
 
 function permitBase(
-  { clock }: ControllerWorld,
+  { clock }: ControllerDependencies,
   cluster: EtcdCluster,
   pod: string,
   podUid: string,
 ): Pick<Permit, "clusterUid" | "podName" | "podUid" | "token" | "issuedAt"> {
-  const life = lifeOf(cluster);
-  return { clusterUid: life, podName: pod, podUid, token: life, issuedAt: timestamp(clock.unixMs()) };
+  const incarnation = incarnationOf(cluster);
+  return { clusterUid: incarnation, podName: pod, podUid, token: incarnation, issuedAt: timestamp(clock.unixMs()) };
 }
 
 function initialMember(cluster: ClusterAddress, ordinal: number): Permit["initialCluster"][number] {
@@ -91,7 +96,7 @@ function initialMember(cluster: ClusterAddress, ordinal: number): Permit["initia
 }
 
 async function send(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   permit: Permit,
   { pods }: ClusterObjects,
@@ -100,8 +105,8 @@ async function send(
   const endpoint = pod && peerEndpoint(pod);
   if (endpoint === undefined)
     throw new StepError(`cannot send a permit to ${permit.podName}: the pod has no IP address`);
-  const answer = await sendPermit(endpoint, world.signer.sign(permit), clusterPeers(world, cluster));
-  if (answer.kind === "Refused") throw new StepError(`${permit.podName} rejected its permit: ${answer.message}`);
-  if (answer.kind === "Unreachable")
-    throw new StepError(`cannot deliver the permit to ${permit.podName}: ${answer.message}`);
+  const result = await sendPermit(endpoint, dependencies.signer.sign(permit), clusterPeers(dependencies, cluster));
+  if (result.kind === "Refused") throw new StepError(`${permit.podName} rejected its permit: ${result.message}`);
+  if (result.kind === "Unreachable")
+    throw new StepError(`cannot deliver the permit to ${permit.podName}: ${result.message}`);
 }

@@ -24,7 +24,7 @@ import type {
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { peerUrl } from "../../../types/names.ts";
 import { clusterClients } from "../cluster-clients.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { clientEndpoint } from "../observe/probe-members.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { StepError } from "./step-error.ts";
@@ -45,69 +45,70 @@ export type MemberStep =
 type Client = ReturnType<MemberClients["of"]>;
 
 /** The result of a step: done, or not possible yet for a reason that resolves itself. */
-export type StepOutcome = { readonly kind: "Done" } | { readonly kind: "NotYet"; readonly why: string };
+export type StepOutcome = { readonly kind: "Done" } | { readonly kind: "NotYet"; readonly cause: string };
 
 /** The outcome of a step that succeeded. */
 export const DONE: StepOutcome = { kind: "Done" };
 
 /** Executes a step through the cluster's etcd API. Every step is safe to repeat. */
 export async function changeMembers(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: MemberStep,
   observed: Observed,
 ): Promise<StepOutcome> {
-  const clients = clusterClients(world, cluster);
-  const anyone = (): Client => observed.preferredClient?.() ?? clients.of(...votersEndpoints(observed));
+  const clients = clusterClients(dependencies, cluster);
+  const anyVoter = (): Client => observed.preferredClient?.() ?? clients.of(...voterEndpoints(observed));
   const leader = (): Client => clients.of(leaderEndpoint(observed));
   switch (step.kind) {
     case "AddLearner":
-      return outcomeOf(await addLearner(anyone(), peerUrl(cluster.metadata, step.ordinal)));
+      return toOutcome(await addLearner(anyVoter(), peerUrl(cluster.metadata, step.ordinal)));
     case "Promote":
-      return outcomeOf(await promoteLearner(anyone(), step.memberId), (promotion) => promotion === "Promoted");
+      return toOutcome(await promoteLearner(anyVoter(), step.memberId), (promotion) => promotion === "Promoted");
     case "MoveLeader":
-      return outcomeOf(
+      return toOutcome(
         await moveLeader(
           observed.preferredClient?.() ?? clients.of(endpointAt(observed, step.from.ordinal)),
           step.to.memberId,
         ),
       );
     case "RemoveMember":
-      return outcomeOf(await removeMember(anyone(), step.memberId));
+      return toOutcome(await removeMember(anyVoter(), step.memberId));
     case "StartReplace":
-      return outcomeOf(await replaceMember(leader(), step.memberId, peerUrl(cluster.metadata, step.ordinal)));
+      return toOutcome(await replaceMember(leader(), step.memberId, peerUrl(cluster.metadata, step.ordinal)));
     case "FinishReplace": {
       const replaced = await replaceMember(leader(), step.memberId, peerUrl(cluster.metadata, step.ordinal));
-      return outcomeOf(replaced, ({ phase }) => phase === "Replaced");
+      return toOutcome(replaced, ({ phase }) => phase === "Replaced");
     }
     case "EnableAuth":
-      return outcomeOf(await enableAuth(anyone()));
+      return toOutcome(await enableAuth(anyVoter()));
     case "DisableAuth":
-      return outcomeOf(await disableAuth(anyone()));
+      return toOutcome(await disableAuth(anyVoter()));
     case "Defragment":
-      return outcomeOf(await startDefragmentation(clients.of(endpointAt(observed, step.ordinal))));
+      return toOutcome(await startDefragmentation(clients.of(endpointAt(observed, step.ordinal))));
     case "DisarmNoSpace":
-      return outcomeOf(await disarmNoSpace(anyone()));
+      return toOutcome(await disarmNoSpace(anyVoter()));
   }
 }
 
 /**
  * Transient failures: members have not been connected for long enough since the last change, or are electing a leader.
  */
-const PASSING: ReadonlySet<EtcdFailureKind> = new Set(["Refused", "NotLeader", "NoQuorum"]);
+const TRANSIENT_FAILURES: ReadonlySet<EtcdFailureKind> = new Set(["Refused", "NotLeader", "NoQuorum"]);
 
 /** Converts an etcd result into an outcome. The server decides if a change is possible now, so NotYet means retry. */
-function outcomeOf<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () => true): StepOutcome {
-  if (result.ok) return isDone(result.value) ? DONE : { kind: "NotYet", why: "it has not caught up yet" };
+function toOutcome<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () => true): StepOutcome {
+  if (result.ok) return isDone(result.value) ? DONE : { kind: "NotYet", cause: "it has not caught up yet" };
   const { kind, message } = result.failure;
-  if (PASSING.has(kind)) return { kind: "NotYet", why: `the cluster does not accept the change yet (${message})` };
+  if (TRANSIENT_FAILURES.has(kind))
+    return { kind: "NotYet", cause: `the cluster does not accept the change yet (${message})` };
   throw new StepError(message);
 }
 
 /**
  * The client URLs of the healthy voters. The leader is first, because any other member must forward the change to it.
  */
-function votersEndpoints({ observation, objects }: Observed): readonly string[] {
+function voterEndpoints({ observation, objects }: Observed): readonly string[] {
   const voters = observation.pods.flatMap(({ ordinal, process }) =>
     process.kind === "Running" && process.healthy && !process.isLearner
       ? [{ ordinal, isLeader: process.isLeader }]
@@ -115,7 +116,7 @@ function votersEndpoints({ observation, objects }: Observed): readonly string[] 
   );
   const endpoints = voters
     .toSorted((a, b) => Number(b.isLeader) - Number(a.isLeader))
-    .flatMap(({ ordinal }) => addressOf(objects, ordinal) ?? []);
+    .flatMap(({ ordinal }) => findEndpoint(objects, ordinal) ?? []);
   if (endpoints.length === 0) throw new StepError("no healthy voter is available to make the change");
   return endpoints;
 }
@@ -127,12 +128,12 @@ function leaderEndpoint(observed: Observed): string {
 }
 
 function endpointAt({ objects }: Observed, ordinal: number | undefined): string {
-  const address = ordinal === undefined ? undefined : addressOf(objects, ordinal);
+  const address = ordinal === undefined ? undefined : findEndpoint(objects, ordinal);
   if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal ?? -1)} has no IP address`);
   return address;
 }
 
-function addressOf({ pods }: Observed["objects"], ordinal: number): string | undefined {
-  const found = pods.find((each) => each.ordinal === ordinal);
+function findEndpoint({ pods }: Observed["objects"], ordinal: number): string | undefined {
+  const found = pods.find((entry) => entry.ordinal === ordinal);
   return found && clientEndpoint(found.pod);
 }

@@ -20,9 +20,9 @@ import type {
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { FINALIZERS, LABELS } from "../../../types/names.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { FormerObjectError } from "../../foreign-object-error.ts";
-import { kubeletTrouble } from "../../kubelet-trouble.ts";
+import { podFailureReason } from "../../kubelet-trouble.ts";
 import { orphanedObjects } from "../observe/orphaned-objects.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
@@ -44,79 +44,87 @@ export type ObjectStep =
 
 /** Executes a step through the Kubernetes API. Every step is safe to repeat. Throws if the API server refuses it. */
 export async function changeObjects(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: ObjectStep,
   observed: Observed,
 ): Promise<StepOutcome> {
   switch (step.kind) {
     case "AddFinalizer":
-      await holdCluster(world, cluster, true);
+      await setClusterFinalizer(dependencies, cluster, true);
       await failpoint("after-add-finalizer");
       return DONE;
     case "ApplyObject": {
-      const part = observed.parts.find(({ kind, name }) => kind === step.object && name === step.name);
-      const outcome = part ? await afterFormer(() => applyOwnedObject(world, cluster, part)) : DONE;
+      const desiredObject = observed.desiredResources.find(
+        ({ kind, name }) => kind === step.object && name === step.name,
+      );
+      const outcome = desiredObject
+        ? await deferIfFormerObjectExists(() => applyOwnedObject(dependencies, cluster, desiredObject))
+        : DONE;
       await failpoint("after-apply-object");
       return outcome;
     }
     case "ScaleStatefulSet": {
-      const outcome = await afterFormer(() => scaleStatefulSet(world, cluster, observed.objects, step.replicas));
+      const outcome = await deferIfFormerObjectExists(() =>
+        scaleStatefulSet(dependencies, cluster, observed.objects, step.replicas),
+      );
       await failpoint("after-scale-stateful-set");
       return outcome;
     }
     case "DeleteStatefulSet": {
       const { statefulSet } = observed.objects;
       if (statefulSet)
-        await deleteObject(world.client, statefulSetKind, statefulSet, "same-object", { propagation: "Orphan" });
+        await deleteObject(dependencies.client, statefulSetKind, statefulSet, "same-object", { propagation: "Orphan" });
       await failpoint("after-delete-stateful-set");
       return DONE;
     }
     case "DeletePod": {
-      const outcome = await deletePod(world, step, observed);
+      const outcome = await deletePod(dependencies, step, observed);
       await failpoint("after-delete-pod");
       return outcome;
     }
     case "TakeObjects":
-      for (const { take } of orphanedObjects(world, cluster)) await take();
+      for (const { reclaim } of orphanedObjects(dependencies, cluster)) await reclaim();
       return DONE;
     case "DeleteBackup": {
-      const backup = world.informers.backups.get(keyText({ namespace: cluster.metadata.namespace, name: step.name }));
-      if (backup) await deleteObject(world.client, backupKind, backup, "same-object");
+      const backup = dependencies.informers.backups.get(
+        keyText({ namespace: cluster.metadata.namespace, name: step.name }),
+      );
+      if (backup) await deleteObject(dependencies.client, backupKind, backup, "same-object");
       return DONE;
     }
     case "TakeClaim":
-      await patchClaim(world, observed, step.uid, { labels: { [LABELS.clusterUid]: cluster.metadata.uid } });
+      await patchClaim(dependencies, observed, step.uid, { labels: { [LABELS.clusterUid]: cluster.metadata.uid } });
       await failpoint("after-take-claim");
       return DONE;
     case "DeleteClaim":
-      await deleteClaim(world, step, observed);
+      await deleteClaim(dependencies, step, observed);
       await failpoint("after-delete-claim");
       return DONE;
     case "RemoveFinalizer":
       await failpoint("before-remove-finalizer");
-      await holdCluster(world, cluster, false);
+      await setClusterFinalizer(dependencies, cluster, false);
       return DONE;
   }
 }
 
 /** Runs `act`. Returns NotYet while an object of an earlier cluster of the same name awaits garbage collection. */
-async function afterFormer(act: () => Promise<void>): Promise<StepOutcome> {
+async function deferIfFormerObjectExists(action: () => Promise<void>): Promise<StepOutcome> {
   try {
-    await act();
+    await action();
     return DONE;
   } catch (error) {
-    if (error instanceof FormerObjectError) return { kind: "NotYet", why: error.message };
+    if (error instanceof FormerObjectError) return { kind: "NotYet", cause: error.message };
     throw error;
   }
 }
 
-async function holdCluster(
-  { client, informers }: ControllerWorld,
+async function setClusterFinalizer(
+  { client, informers }: ControllerDependencies,
   cluster: EtcdCluster,
-  isWanted: boolean,
+  isDesired: boolean,
 ): Promise<void> {
-  await setFinalizer(client, clusterKind, cluster, { name: FINALIZERS.cluster, isWanted }, informers.clusters);
+  await setFinalizer(client, clusterKind, cluster, { name: FINALIZERS.cluster, isDesired }, informers.clusters);
 }
 
 /**
@@ -126,22 +134,26 @@ async function holdCluster(
  * that is being deleted.
  */
 async function deletePod(
-  { client }: ControllerWorld,
+  { client }: ControllerDependencies,
   { uid }: DeletePod,
   { objects, observation }: Observed,
 ): Promise<StepOutcome> {
   const found = objects.pods.find(({ pod }) => pod.metadata.uid === uid);
-  const why = found && (await evictPod(client, found.pod));
-  if (found && why !== undefined && (kubeletTrouble(found.pod) !== undefined || observation.cluster.deletion)) {
+  const refusal = found && (await evictPod(client, found.pod));
+  if (found && refusal !== undefined && (podFailureReason(found.pod) !== undefined || observation.cluster.deletion)) {
     await deleteObject(client, podKind, found.pod, "same-object");
     return DONE;
   }
-  return why === undefined
+  return refusal === undefined
     ? DONE
-    : { kind: "NotYet", why: `the PodDisruptionBudget does not allow the eviction yet (${why})` };
+    : { kind: "NotYet", cause: `the PodDisruptionBudget does not allow the eviction yet (${refusal})` };
 }
 
-async function deleteClaim({ client }: ControllerWorld, { uid }: DeleteClaim, { objects }: Observed): Promise<void> {
+async function deleteClaim(
+  { client }: ControllerDependencies,
+  { uid }: DeleteClaim,
+  { objects }: Observed,
+): Promise<void> {
   const found = objects.claims.find(({ claim }) => claim.metadata.uid === uid);
   if (found) await deleteObject(client, claimKind, found.claim, "same-object");
 }

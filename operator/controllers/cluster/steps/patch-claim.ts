@@ -1,6 +1,6 @@
 import { claimKind } from "../../../kube/kinds.ts";
 import type { StoredClaim } from "../cluster-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 
 /**
@@ -8,12 +8,12 @@ import type { Observed } from "../observe/observe-cluster.ts";
  * no observed claim has this UID.
  */
 export async function patchClaim(
-  { client, informers }: ControllerWorld,
+  { client, informers }: ControllerDependencies,
   { objects }: Observed,
   uid: string,
   metadata: Pick<StoredClaim["metadata"], "labels" | "annotations">,
 ): Promise<boolean> {
-  const claim = objects.claims.find((each) => each.claim.metadata.uid === uid)?.claim;
+  const claim = objects.claims.find((entry) => entry.claim.metadata.uid === uid)?.claim;
   if (!claim) return false;
   const { name, namespace = "", resourceVersion } = claim.metadata;
   const patch = { metadata: { resourceVersion, ...metadata } };

@@ -2,16 +2,16 @@ import { patchStatus } from "../../../kube/patch-status.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 
 /**
  * Writes part of a cluster's status, with the resourceVersion that the decision was based on as a precondition. If the
  * object has changed since, the write fails with Conflict and the rest of the step does not run.
  */
 export function recordStatus(
-  { client, informers }: ControllerWorld,
+  { client, informers }: ControllerDependencies,
   cluster: EtcdCluster,
-  part: Partial<EtcdClusterStatus>,
+  fields: Partial<EtcdClusterStatus>,
 ): Promise<EtcdCluster> {
-  return patchStatus(client, clusterKind, cluster, { ...cluster.status, ...part }, informers.clusters);
+  return patchStatus(client, clusterKind, cluster, { ...cluster.status, ...fields }, informers.clusters);
 }

@@ -3,28 +3,28 @@ import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
 import type { AbandonReplacement, BeginReplacement, EndReplacement, Step } from "../../../plan/cluster/step.ts";
 import { recoveryId } from "../../../resources/recovery-id.ts";
-import { lifeAfter } from "../../../types/cluster-life.ts";
+import { incarnationAfterRestore } from "../../../types/cluster-life.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
-import { backupOfSurvivor } from "../observe/observe-recovery.ts";
-import { askingRestore } from "../observe/observe-replacement.ts";
+import { findSurvivorBackup } from "../observe/observe-recovery.ts";
+import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
 import { StepError } from "./step-error.ts";
 
 /** A step that begins, rolls back or finishes a restore in place. */
-export type ReplacingStep = BeginReplacement | AbandonReplacement | EndReplacement;
+export type InPlaceRestoreStep = BeginReplacement | AbandonReplacement | EndReplacement;
 
-const AFTER = {
+const FAILPOINT_BY_STEP = {
   BeginReplacement: "after-begin-replacement",
   AbandonReplacement: "after-abandon-replacement",
   EndReplacement: "after-end-replacement",
 } as const;
 
 /** Whether the step is a `ReplacingStep`. */
-export function isReplacingStep(step: Step): step is ReplacingStep {
-  return Object.hasOwn(AFTER, step.kind);
+export function isInPlaceRestoreStep(step: Step): step is InPlaceRestoreStep {
+  return Object.hasOwn(FAILPOINT_BY_STEP, step.kind);
 }
 
 /**
@@ -32,36 +32,40 @@ export function isReplacingStep(step: Step): step is ReplacingStep {
  * decision was based on as a precondition.
  */
 export async function executeRestoreInPlace(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  step: ReplacingStep,
+  step: InPlaceRestoreStep,
 ): Promise<StepOutcome> {
-  const status = step.kind === "BeginReplacement" ? begun(world, cluster, step) : ended(cluster, step.kind);
-  await patchStatus(world.client, clusterKind, cluster, status, world.informers.clusters);
-  await failpoint(AFTER[step.kind]);
+  const status =
+    step.kind === "BeginReplacement" ? startedStatus(dependencies, cluster, step) : endedStatus(cluster, step.kind);
+  await patchStatus(dependencies.client, clusterKind, cluster, status, dependencies.informers.clusters);
+  await failpoint(FAILPOINT_BY_STEP[step.kind]);
   return DONE;
 }
 
 /** Where another restore has not come to its end, its data are in the place of the former ones: there is no way back. */
-function begun(
-  world: ControllerWorld,
+function startedStatus(
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { survivor, volumes }: BeginReplacement,
 ): EtcdClusterStatus {
-  const source = survivor === undefined ? ofRestore(world, cluster) : ofSurvivor(world, cluster, survivor);
-  const { clusterID, seed: _seed, life, restoring, ...kept } = cluster.status ?? {};
+  const source =
+    survivor === undefined
+      ? sourceFromRestore(dependencies, cluster)
+      : sourceFromSurvivor(dependencies, cluster, survivor);
+  const { clusterID, seed: _seed, life, restoring, ...otherFields } = cluster.status ?? {};
   if (!source) throw new StepError("the restore or recovery is no longer requested");
   const former = {
     ...(clusterID !== undefined && { formerClusterID: clusterID }),
     ...(life !== undefined && { formerLife: life }),
   };
   return {
-    ...kept,
-    life: lifeAfter(cluster.metadata.uid, source.restoreUID),
+    ...otherFields,
+    life: incarnationAfterRestore(cluster.metadata.uid, source.restoreUID),
     restoring: {
       ...source,
       ...(volumes && { volumes }),
-      startedAt: timestamp(world.clock.unixMs()),
+      startedAt: timestamp(dependencies.clock.unixMs()),
       ...(!restoring && former),
     },
   };
@@ -69,16 +73,20 @@ function begun(
 
 type Source = Omit<NonNullable<EtcdClusterStatus["restoring"]>, "startedAt">;
 
-function ofRestore(world: ControllerWorld, cluster: EtcdCluster): Source | undefined {
-  const restore = askingRestore(world, cluster);
+function sourceFromRestore(dependencies: ControllerDependencies, cluster: EtcdCluster): Source | undefined {
+  const restore = pendingInPlaceRestore(dependencies, cluster);
   if (!restore?.status?.snapshot) return undefined;
   const { storeRef, key, sha256 } = restore.status.snapshot;
   return { restoreUID: restore.metadata.uid, storeRef, key, ...(sha256 !== undefined && { sha256 }) };
 }
 
 /** Named after the generation: a request that is withdrawn and written again must not take up the life that was given up. */
-function ofSurvivor(world: ControllerWorld, cluster: EtcdCluster, ordinal: number): Source | undefined {
-  const backup = backupOfSurvivor(world, cluster, ordinal);
+function sourceFromSurvivor(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  ordinal: number,
+): Source | undefined {
+  const backup = findSurvivorBackup(dependencies, cluster, ordinal);
   const recoveryID = recoveryId(cluster);
   const { key, sha256 } = backup?.status ?? {};
   if (!backup || recoveryID === undefined || key === undefined || sha256 === undefined) return undefined;
@@ -86,11 +94,11 @@ function ofSurvivor(world: ControllerWorld, cluster: EtcdCluster, ordinal: numbe
   return { restoreUID, recoveryID, storeRef: backup.spec.storeRef, key, sha256 };
 }
 
-function ended({ status }: EtcdCluster, kind: "AbandonReplacement" | "EndReplacement"): EtcdClusterStatus {
-  const { restoring, life, ...kept } = status ?? {};
+function endedStatus({ status }: EtcdCluster, kind: "AbandonReplacement" | "EndReplacement"): EtcdClusterStatus {
+  const { restoring, life, ...otherFields } = status ?? {};
   if (!restoring) throw new StepError("no in-place restore is in progress");
-  if (kind === "EndReplacement") return { ...kept, ...(life !== undefined && { life }) };
+  if (kind === "EndReplacement") return { ...otherFields, ...(life !== undefined && { life }) };
   const { formerClusterID, formerLife } = restoring;
   if (formerClusterID === undefined) throw new StepError("there is no previous data to roll back to");
-  return { ...kept, clusterID: formerClusterID, ...(formerLife !== undefined && { life: formerLife }) };
+  return { ...otherFields, clusterID: formerClusterID, ...(formerLife !== undefined && { life: formerLife }) };
 }

@@ -12,25 +12,25 @@ import type {
 } from "../../../plan/cluster/step.ts";
 import { memberClaim } from "../../../resources/member-claim.ts";
 import { restoreJob } from "../../../resources/restore-job.ts";
-import { lifeOf } from "../../../types/cluster-life.ts";
+import { incarnationOf } from "../../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { ANNOTATIONS, FIELD_MANAGER, LABELS } from "../../../types/names.ts";
 import { seedSnapshot } from "../../../types/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { createJob } from "../../create-job.ts";
 import { ForeignObjectError } from "../../foreign-object-error.ts";
 import { recordStatus } from "./record-status.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
-import { restoreJobOf } from "../observe/observe-seed-restore.ts";
+import { findRestoreJob } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
 
 /** A step of restoring a backup into the volume of a cluster's first member. */
-export type FillingStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
+export type SeedRestoreStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
 
-const KINDS: ReadonlySet<Step["kind"]> = new Set<FillingStep["kind"]>([
+const KINDS: ReadonlySet<Step["kind"]> = new Set<SeedRestoreStep["kind"]>([
   "CreateSeedClaim",
   "CreateRestoreJob",
   "MarkFilled",
@@ -38,79 +38,80 @@ const KINDS: ReadonlySet<Step["kind"]> = new Set<FillingStep["kind"]>([
 ]);
 
 /** Whether the step is a `FillingStep`. */
-export function isFillingStep(step: Step): step is FillingStep {
+export function isSeedRestoreStep(step: Step): step is SeedRestoreStep {
   return KINDS.has(step.kind);
 }
 
 /** Executes one step of restoring a backup into the first member's volume. Every step is safe to repeat. */
 export async function restoreSeedVolume(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  step: FillingStep,
+  step: SeedRestoreStep,
   observed: Observed,
 ): Promise<StepOutcome> {
   switch (step.kind) {
     case "CreateSeedClaim":
-      await createClaim(world, cluster);
+      await createClaim(dependencies, cluster);
       await failpoint("after-create-seed-claim");
       return DONE;
     case "CreateRestoreJob":
-      await createRestoreJob(world, cluster);
+      await createRestoreJob(dependencies, cluster);
       await failpoint("after-create-restore-job");
       return DONE;
     case "MarkFilled":
-      await markFilled(world, cluster, step, observed);
+      await markRestored(dependencies, cluster, step, observed);
       await failpoint("after-mark-filled");
       return DONE;
     case "DeleteRestoreJob": {
-      const job = restoreJobOf(world, cluster);
+      const job = findRestoreJob(dependencies, cluster);
       // Its pods end first, so that nothing writes into the volume any more when it is gone.
-      if (job) await deleteObject(world.client, jobKind, job, "same-object", { propagation: "Foreground" });
+      if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
       await failpoint("after-delete-restore-job");
       return DONE;
     }
   }
 }
 
-async function createClaim({ client, informers }: ControllerWorld, cluster: EtcdCluster): Promise<void> {
-  const wanted = memberClaim(cluster, 0);
+async function createClaim({ client, informers }: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
+  const desired = memberClaim(cluster, 0);
   try {
-    informers.claims.remember(await client.create(claimKind, wanted));
+    informers.claims.remember(await client.create(claimKind, desired));
   } catch (error) {
     // Made before a crash, or somebody else's: the next look tells which.
     if (!isFault(error, "AlreadyExists")) throw error;
-    const there = await client.find(claimKind, wanted.metadata);
-    if (there?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(there);
-    else throw new ForeignObjectError(claimKind.kind, wanted.metadata.name);
+    const existing = await client.find(claimKind, desired.metadata);
+    if (existing?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(existing);
+    else throw new ForeignObjectError(claimKind.kind, desired.metadata.name);
   }
 }
 
-async function createRestoreJob(world: ControllerWorld, cluster: EtcdCluster): Promise<void> {
-  const { informers, platform } = world;
+async function createRestoreJob(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
+  const { informers, platform } = dependencies;
   const snapshot = seedSnapshot(cluster);
   const { namespace } = cluster.metadata;
   const store = snapshot && informers.stores.get(keyText({ namespace, name: snapshot.storeRef.name }));
   if (!store) throw new StepError("the EtcdBackupStore to restore from no longer exists");
   const { key, sha256 } = snapshot;
-  const wanted = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
-  const isOurs = ({ metadata }: StoredJob): boolean =>
+  const desired = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
+  const isOwned = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
-  if (!(await createJob(world, wanted, isOurs))) throw new ForeignObjectError(jobKind.kind, wanted.metadata.name);
+  if (!(await createJob(dependencies, desired, isOwned)))
+    throw new ForeignObjectError(jobKind.kind, desired.metadata.name);
 }
 
-async function markFilled(
-  world: ControllerWorld,
+async function markRestored(
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { claimUid, revision }: MarkFilled,
   observed: Observed,
 ): Promise<void> {
   // First: the member may serve, and lose its disk, before it is ever looked at.
   if (revision !== undefined && revision > (cluster.status?.highestRevision ?? 0))
-    await recordStatus(world, cluster, { highestRevision: revision });
+    await recordStatus(dependencies, cluster, { highestRevision: revision });
   const annotations = {
-    [ANNOTATIONS.restoredFor]: lifeOf(cluster),
+    [ANNOTATIONS.restoredFor]: incarnationOf(cluster),
     ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),
   };
-  const isThere = await patchClaim(world, observed, claimUid, { annotations });
-  if (!isThere) throw new StepError("the restored PVC no longer exists");
+  const isPatched = await patchClaim(dependencies, observed, claimUid, { annotations });
+  if (!isPatched) throw new StepError("the restored PVC no longer exists");
 }

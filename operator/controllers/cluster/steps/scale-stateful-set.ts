@@ -1,7 +1,7 @@
-import { BRIEFLY } from "../../../kube/api-call.ts";
+import { SHORT_CALL_LIMITS } from "../../../kube/api-call.ts";
 import { statefulSetKind } from "../../../kube/kinds.ts";
-import { wantedRelease } from "../../../resources/etcd-release.ts";
-import type { SettledParts } from "../../../resources/pod-template.ts";
+import { desiredEtcdRelease } from "../../../resources/etcd-release.ts";
+import type { PreservedSettings } from "../../../resources/pod-template.ts";
 import { quotaBytes } from "../../../resources/server-arguments.ts";
 import { statefulSet } from "../../../resources/stateful-set.ts";
 import { grownQuotaBytes, renewsVolumes } from "../../../resources/volume-size.ts";
@@ -9,7 +9,7 @@ import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { grantedBytes } from "../cluster-objects.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { observeTemplate } from "../observe/observe-upgrade.ts";
 import { objectNames } from "../object-names.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
@@ -20,46 +20,50 @@ import { nextTls } from "../../tls/observe-tls.ts";
  * changes, so a pod template that is refused or postponed does not keep the cluster from growing.
  */
 export async function scaleStatefulSet(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
   replicas: number,
 ): Promise<void> {
   const { statefulSet: live } = objects;
   if (!live) {
-    const settled = settledByPods(world, cluster, objects) ?? settledAfresh(world, cluster, objects);
-    const object = statefulSet(cluster, world.platform, { replicas, settled });
-    return applyOwnedObject(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
+    const preserved = settingsFromPods(dependencies, cluster, objects) ?? freshSettings(dependencies, cluster, objects);
+    const object = statefulSet(cluster, dependencies.platform, { replicas, preserved });
+    return applyOwnedObject(dependencies, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
   }
   if (live.spec?.replicas === replicas) return;
   const { namespace = "", name, resourceVersion } = live.metadata;
   // The number was decided upon what was seen, which the cache may have left behind: another operator may have set another.
   const patch = { metadata: { resourceVersion }, spec: { replicas } };
-  const scaled = await world.client.mergePatch(statefulSetKind, { namespace, name }, patch, BRIEFLY);
-  world.informers.statefulSets.remember(scaled);
+  const scaled = await dependencies.client.mergePatch(statefulSetKind, { namespace, name }, patch, SHORT_CALL_LIMITS);
+  dependencies.informers.statefulSets.remember(scaled);
 }
 
 /** The settings that restart none of the existing pods, if there are any. Of several, the one with the largest quota. */
-function settledByPods(
-  world: ControllerWorld,
+function settingsFromPods(
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
-): SettledParts | undefined {
+): PreservedSettings | undefined {
   return objects.pods
-    .map(({ pod }) => observeTemplate(world, cluster, { metadata: {}, spec: { template: pod } }, objects))
-    .flatMap(({ by, settled }) => (by === "None" ? [settled] : []))
+    .map(({ pod }) => observeTemplate(dependencies, cluster, { metadata: {}, spec: { template: pod } }, objects))
+    .flatMap(({ cause, preserved }) => (cause === "None" ? [preserved] : []))
     .toSorted((a, b) => quotaBytes(cluster.spec, b.quota) - quotaBytes(cluster.spec, a.quota))[0];
 }
 
-function settledAfresh(world: ControllerWorld, cluster: EtcdCluster, objects: ObjectsWithSecrets): SettledParts {
+function freshSettings(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  objects: ObjectsWithSecrets,
+): PreservedSettings {
   const diskBytes = grantedBytes(cluster, objects);
-  const keptBytes = grownQuotaBytes(cluster, diskBytes);
+  const preservedBytes = grownQuotaBytes(cluster, diskBytes);
   return {
-    account: objectNames(world, cluster, undefined).account,
+    account: objectNames(dependencies, cluster, undefined).account,
     ...(renewsVolumes(cluster) && { quota: { diskBytes } }),
-    ...(keptBytes !== undefined && { quota: { keptBytes } }),
-    tlsMode: nextTls(world, cluster, objects),
+    ...(preservedBytes !== undefined && { quota: { preservedBytes } }),
+    tlsMode: nextTls(dependencies, cluster, objects),
     layout: objects.secrets.layout,
-    release: wantedRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
+    release: desiredEtcdRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
   };
 }

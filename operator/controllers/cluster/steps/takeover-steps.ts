@@ -5,8 +5,8 @@ import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
 import type { BeginTakeOver, EndTakeOver } from "../../../plan/cluster/step.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { anchorName, clusterLabels } from "../../../types/names.ts";
-import type { ControllerWorld } from "../../controller-world.ts";
+import { takeoverAnchorName, clusterLabels } from "../../../types/names.ts";
+import type { ControllerDependencies } from "../../controller-world.ts";
 import { isOwnerless } from "../../own-object.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
@@ -21,22 +21,23 @@ const ANCHOR_NOTE =
  * its finalizer acts, but spares those that have another owner.
  */
 export async function beginTakeOver(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { clusterId, members }: BeginTakeOver,
 ): Promise<StepOutcome> {
   const { name, namespace } = cluster.metadata;
-  const place = { namespace, name: anchorName(name) };
-  const wanted = {
+  const key = { namespace, name: takeoverAnchorName(name) };
+  const desired = {
     apiVersion: "v1",
     kind: "ConfigMap",
-    metadata: { ...place, labels: clusterLabels(name) },
+    metadata: { ...key, labels: clusterLabels(name) },
     data: { purpose: ANCHOR_NOTE },
   };
-  const anchor = (await world.client.find(configMapKind, place)) ?? (await world.client.create(configMapKind, wanted));
+  const anchor =
+    (await dependencies.client.find(configMapKind, key)) ?? (await dependencies.client.create(configMapKind, desired));
   if (!isOwnerless(name, anchor))
-    throw new StepError(`a ConfigMap ${place.name} exists that does not belong to this cluster: delete it`);
-  await recordStatus(world, cluster, {
+    throw new StepError(`a ConfigMap ${key.name} exists that does not belong to this cluster: delete it`);
+  await recordStatus(dependencies, cluster, {
     clusterID: clusterId,
     takeOver: { phase: "Joining", anchorUID: anchor.metadata.uid, members },
   });
@@ -46,14 +47,14 @@ export async function beginTakeOver(
 
 /** Deletes the anchor, and records the end. A cluster that has given back is one that was never bootstrapped. */
 export async function endTakeOver(
-  world: ControllerWorld,
+  dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { phase }: EndTakeOver,
   { observation }: Observed,
 ): Promise<StepOutcome> {
-  const { client, informers } = world;
+  const { client, informers } = dependencies;
   const { name, namespace } = cluster.metadata;
-  const anchor = await client.find(configMapKind, { namespace, name: anchorName(name) });
+  const anchor = await client.find(configMapKind, { namespace, name: takeoverAnchorName(name) });
   if (anchor && anchor.metadata.uid === cluster.status?.takeOver?.anchorUID) {
     // After a deletion with --cascade=orphan, the anchor is the only owner of pods that are meant to stay.
     const propagation =
@@ -66,9 +67,9 @@ export async function endTakeOver(
     learners: _learners,
     leader: _leader,
     etcdVersion: _version,
-    ...unfounded
+    ...resetStatus
   } = cluster.status ?? {};
-  const status = { ...(phase === "Finished" ? cluster.status : unfounded), takeOver: { phase } };
+  const status = { ...(phase === "Finished" ? cluster.status : resetStatus), takeOver: { phase } };
   await patchStatus(client, clusterKind, cluster, status, informers.clusters);
   return DONE;
 }

@@ -6,7 +6,7 @@ import type { Observation } from "../observation.ts";
 import { runningMembers } from "./survivors.ts";
 
 /** The ordinals whose volumes may hold data that no running member has given to a backup. */
-export function unreadVolumes(observation: Observation): readonly number[] {
+export function volumesNeedingBackup(observation: Observation): readonly number[] {
   const running = runningMembers(observation).map(({ ordinal }) => ordinal);
   return observation.claims.flatMap(({ ordinal }) => {
     const process = podAt(observation, ordinal)?.process;
@@ -22,8 +22,8 @@ export function unreadVolumes(observation: Observation): readonly number[] {
  * blocks the recovery.
  */
 export function backUpVolumes(observation: Observation): Decision | undefined {
-  const { recovery, cluster, latched } = observation;
-  const inFlight = latched.operation;
+  const { recovery, cluster, recorded } = observation;
+  const inFlight = recorded.operation;
   for (const { ordinal, backup } of recovery?.volumes ?? []) {
     if (claimAt(observation, ordinal)?.terminating !== false) continue;
     const name = claimName(cluster.name, ordinal);
@@ -33,12 +33,13 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
         ...act({ kind: "BackUpSurvivor", ordinal, fromVolume: true }, "Recovering", message),
         ...(inFlight && { operation: inFlight }),
       };
-    const told = `EtcdBackup ${backup.name}: ${backup.message}`;
-    const giveUp = `if that disk is lost, delete the PVC ${name}`;
-    if (backup.state === "Pending") return wait("Recovering", `${message}; ${giveUp}. ${told}`, RETRY_MS.pod, inFlight);
+    const backupMessage = `EtcdBackup ${backup.name}: ${backup.message}`;
+    const lostDiskAdvice = `if that disk is lost, delete the PVC ${name}`;
+    if (backup.state === "Pending")
+      return wait("Recovering", `${message}; ${lostDiskAdvice}. ${backupMessage}`, RETRY_MS.pod, inFlight);
     if (backup.state === "Failed") {
-      const advice = `increase spec.recovery.attempt to take new snapshots, or, ${giveUp}`;
-      return wait("RecoveryBlocked", `${name} has no backup: ${advice}. ${told}`, RETRY_MS.pod, inFlight);
+      const advice = `increase spec.recovery.attempt to take new snapshots, or, ${lostDiskAdvice}`;
+      return wait("RecoveryBlocked", `${name} has no backup: ${advice}. ${backupMessage}`, RETRY_MS.pod, inFlight);
     }
   }
   return undefined;

@@ -1,4 +1,4 @@
-import { act, operation } from "../make-decision.ts";
+import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { finalBackup } from "./final-backup.ts";
 import type { Deletion, Observation } from "../observation.ts";
@@ -10,41 +10,49 @@ import { isRunningOrphan } from "../storage/replace-stateful-set.ts";
  * its deletion: if the final backup fails, the claims are kept and the finalizer is removed.
  */
 export function deletion(observation: Observation, noDataMessage: string | undefined): Decision | undefined {
-  const { deletion: asked } = observation.cluster;
-  if (!asked) return undefined;
-  if (asked.isOrphaning === true)
-    return letGo(observation, "Deleting", "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan");
+  const { deletion: request } = observation.cluster;
+  if (!request) return undefined;
+  if (request.isOrphaning === true)
+    return removeFinalizer(
+      observation,
+      "Deleting",
+      "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan",
+    );
   const orphan = unlessBackingOff(observation, stopOrphan(observation));
   if (orphan) return orphan;
   // The deletion policy does not apply to a cluster that has no data.
-  if (noDataMessage !== undefined) return letGo(observation, "Deleting", noDataMessage);
-  switch (asked.policy) {
+  if (noDataMessage !== undefined) return removeFinalizer(observation, "Deleting", noDataMessage);
+  switch (request.policy) {
     case "Retain":
-      return letGo(observation, "Deleting", "keeping the PVCs: deletionPolicy is Retain");
+      return removeFinalizer(observation, "Deleting", "keeping the PVCs: deletionPolicy is Retain");
     case "Delete":
       return deleteClaims(observation);
     case "SnapshotThenDelete":
-      return backUp(observation, asked);
+      return backUp(observation, request);
   }
 }
 
 /** The garbage collector would miss a pod whose StatefulSet was just being replaced. */
 function stopOrphan(observation: Observation): Decision | undefined {
   const pod = observation.pods.find(isRunningOrphan);
-  const deleting = operation(observation, "Delete", observation.cluster.name);
+  const deleting = operationFor(observation, "Delete", observation.cluster.name);
   return pod && act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "Deleting", "stopping the pods", deleting);
 }
 
-function backUp(observation: Observation, asked: Deletion): Decision {
-  const progress = finalBackup(observation, asked);
+function backUp(observation: Observation, request: Deletion): Decision {
+  const progress = finalBackup(observation, request);
   switch (progress.kind) {
-    case "UnderWay":
+    case "InProgress":
       return progress.decision;
     case "Done":
       return deleteClaims(observation);
     case "Failed": {
       const advice = "the PVCs are kept; delete them manually if you do not need their data";
-      return letGo(observation, "FinalBackupFailed", `the final backup failed (${progress.why}): ${advice}`);
+      return removeFinalizer(
+        observation,
+        "FinalBackupFailed",
+        `the final backup failed (${progress.cause}): ${advice}`,
+      );
     }
   }
 }
@@ -52,16 +60,25 @@ function backUp(observation: Observation, asked: Deletion): Decision {
 /** The StatefulSet first, or it would make a claim anew. Pods that hang are not waited for: their claims go with them. */
 function deleteClaims(observation: Observation): Decision {
   const { cluster, statefulSet, claims } = observation;
-  const deleting = operation(observation, "Delete", cluster.name);
+  const deleting = operationFor(observation, "Delete", cluster.name);
   if (statefulSet && statefulSet.replicas > 0) {
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Deleting", "stopping the pods", deleting);
   }
-  const claim = claims.find(({ isOurs, terminating }) => isOurs && !terminating);
-  if (!claim) return letGo(observation, "Deleting", "the PVCs are deleted");
+  const claim = claims.find(({ isOwned, terminating }) => isOwned && !terminating);
+  if (!claim) return removeFinalizer(observation, "Deleting", "the PVCs are deleted");
   const message = `deleting the PVCs: deletionPolicy is ${cluster.deletion?.policy ?? "Delete"}`;
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Deleting", message, deleting);
 }
 
-function letGo(observation: Observation, reason: "Deleting" | "FinalBackupFailed", message: string): Decision {
-  return act({ kind: "RemoveFinalizer" }, reason, message, operation(observation, "Delete", observation.cluster.name));
+function removeFinalizer(
+  observation: Observation,
+  reason: "Deleting" | "FinalBackupFailed",
+  message: string,
+): Decision {
+  return act(
+    { kind: "RemoveFinalizer" },
+    reason,
+    message,
+    operationFor(observation, "Delete", observation.cluster.name),
+  );
 }

@@ -1,6 +1,6 @@
 import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../../../types/job-deadline.ts";
 import { claimName } from "../../../types/names.ts";
-import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
+import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { isBackingOff } from "../refusal-backoff.ts";
 import { podAt } from "../member-pod.ts";
@@ -13,13 +13,13 @@ const START_LIMIT_MS = 600_000;
 /** A backup's Job fails by itself if it stalls, so the deletion waits as long as the Job may run. */
 const BACKUP_LIMIT_MS = SNAPSHOT_JOB_DEADLINE_SECONDS * 1000;
 /** What the API server says of a namespace that takes nothing new, and does not go before the cluster does. */
-const NAMESPACE_GOES = "being terminated";
+const NAMESPACE_TERMINATING = "being terminated";
 
 /** How far the last backup of a deleted cluster is. */
 export type FinalBackupProgress =
-  | { readonly kind: "UnderWay"; readonly decision: Decision }
+  | { readonly kind: "InProgress"; readonly decision: Decision }
   | { readonly kind: "Done" }
-  | { readonly kind: "Failed"; readonly why: string };
+  | { readonly kind: "Failed"; readonly cause: string };
 
 /**
  * Plans the final backup of a cluster that is being deleted. The backup must hold every acknowledged write.
@@ -30,37 +30,37 @@ export type FinalBackupProgress =
  * thesis 3.6.1). A backup of each volume reveals that position.
  */
 export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
-  const { latched, replacement, statefulSet } = observation;
+  const { recorded, replacement, statefulSet } = observation;
   if (deletion.finalBackup) return finish(observation, deletion, deletion.finalBackup);
   if (replacement?.begun) return failed("a restore or recovery was in progress");
-  if (latched.clusterId === undefined) return failed("the cluster has never run");
+  if (recorded.clusterId === undefined) return failed("the cluster has never run");
   if ((statefulSet?.replicas ?? 0) > 0) {
     const message = "stopping the members, so that the final backup holds every write";
     return attempt(observation, deletion, { kind: "ScaleStatefulSet", replicas: 0 }, message);
   }
   for (const backup of deletion.volumeBackups) {
     if (backup.state === "Failed") return failed(describe(backup));
-    if (backup.state === "Pending" || backup.state === "Blocked") return follow(observation, backup);
+    if (backup.state === "Pending" || backup.state === "Blocked") return awaitBackup(observation, backup);
   }
   return chooseVolume(observation, deletion);
 }
 
 function chooseVolume(observation: Observation, deletion: Deletion): FinalBackupProgress {
   const { volumeBackups } = deletion;
-  const claims = observation.claims.filter(({ isOurs, terminating }) => isOurs && !terminating);
+  const claims = observation.claims.filter(({ isOwned, terminating }) => isOwned && !terminating);
   const best = volumeBackups
     .filter(({ state }) => state === "Whole")
     .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];
   if (best && coversEveryWrite(observation, claims, volumeBackups)) {
     if (best.ordinal === undefined) return failed(describe(best));
-    return request(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });
+    return requestBackup(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });
   }
   const unread = claims.filter(({ ordinal }) => !volumeBackups.some((backup) => backup.ordinal === ordinal));
   const next = unread.find(({ ordinal }) => !podAt(observation, ordinal));
   if (next) {
-    const isOnlyCopy = claims.length === 1 && (observation.latched.voters ?? 1) === 1;
+    const isOnlyCopy = claims.length === 1 && (observation.recorded.voters ?? 1) === 1;
     const purpose = isOnlyCopy ? "Final" : "Compare";
-    return request(observation, deletion, { kind: "FinalBackup", ordinal: next.ordinal, purpose });
+    return requestBackup(observation, deletion, { kind: "FinalBackup", ordinal: next.ordinal, purpose });
   }
   const running = unread.flatMap(({ ordinal }) => podAt(observation, ordinal)?.name ?? []).join(", ");
   if (running !== "" && !isLate(observation, deletion))
@@ -68,29 +68,29 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
       observation,
       `waiting for ${running} to stop; after 10 minutes, the deletion continues and keeps the PVCs`,
     );
-  const troubles = volumeBackups.filter(({ state }) => state !== "Whole").map(describe);
+  const problems = volumeBackups.filter(({ state }) => state !== "Whole").map(describe);
   const stuck = running === "" ? [] : [`${running} did not stop`];
-  return failed(["too few volumes are readable to cover every write", ...stuck, ...troubles].join("; "));
+  return failed(["too few volumes are readable to cover every write", ...stuck, ...problems].join("; "));
 }
 
 /** Whether the volumes that were read overlap every quorum. */
 function coversEveryWrite(
-  { latched }: Observation,
+  { recorded }: Observation,
   claims: readonly Claim[],
   backups: readonly DeletionBackup[],
 ): boolean {
-  const { voters = claims.length, learners = 0 } = latched;
-  const count = (wanted: DeletionBackup["state"]): number => backups.filter(({ state }) => state === wanted).length;
+  const { voters = claims.length, learners = 0 } = recorded;
+  const count = (expected: DeletionBackup["state"]): number => backups.filter(({ state }) => state === expected).length;
   // The status may not show the last removal of a voter yet.
-  const dispensable = majority(Math.max(1, voters - 1)) - 1;
+  const tolerated = majority(Math.max(1, voters - 1)) - 1;
   const isAllRead = count("Whole") + count("Empty") >= claims.length;
   // A learner may have replaced a lost disk, and may lack the writes that this disk acknowledged.
   const unknown = isAllRead ? voters - count("Whole") : Math.max(voters, claims.length) - count("Whole") + learners;
-  return unknown <= dispensable;
+  return unknown <= tolerated;
 }
 
 function finish(observation: Observation, deletion: Deletion, final: DeletionBackup): FinalBackupProgress {
-  if (final.state === "Pending" || final.state === "Blocked") return follow(observation, final);
+  if (final.state === "Pending" || final.state === "Blocked") return awaitBackup(observation, final);
   if (final.state !== "Whole") return failed(describe(final));
   const name = deletion.volumeBackups.find(({ terminating }) => !terminating)?.name;
   if (name === undefined || isBackingOff(observation, { kind: "DeleteBackup", name })) return { kind: "Done" };
@@ -98,13 +98,13 @@ function finish(observation: Observation, deletion: Deletion, final: DeletionBac
   return attempt(observation, deletion, { kind: "DeleteBackup", name }, message);
 }
 
-function follow(observation: Observation, backup: DeletionBackup): FinalBackupProgress {
+function awaitBackup(observation: Observation, backup: DeletionBackup): FinalBackupProgress {
   const limitMs = backup.state === "Blocked" ? START_LIMIT_MS : BACKUP_LIMIT_MS;
-  const isOver = observation.nowMs - backup.createdMs >= limitMs || backup.message.includes(NAMESPACE_GOES);
+  const isOver = observation.nowMs - backup.createdMs >= limitMs || backup.message.includes(NAMESPACE_TERMINATING);
   return isOver ? failed(describe(backup)) : waiting(observation, `waiting for ${describe(backup)}`);
 }
 
-function request(observation: Observation, deletion: Deletion, step: FinalBackup): FinalBackupProgress {
+function requestBackup(observation: Observation, deletion: Deletion, step: FinalBackup): FinalBackupProgress {
   const claim = claimName(observation.cluster.name, step.ordinal);
   const message =
     step.purpose === "Final"
@@ -121,23 +121,24 @@ function attempt(
   message: string,
 ): FinalBackupProgress {
   const refusal = observation.refusals.find(({ key }) => key === step.kind)?.message;
-  const isHopeless = refusal !== undefined && (isLate(observation, deletion) || refusal.includes(NAMESPACE_GOES));
-  if (isHopeless && step.kind !== "DeleteBackup") return failed(refusal);
-  const deleting = operation(observation, "Delete", observation.cluster.name);
-  return { kind: "UnderWay", decision: act(step, "FinalBackup", message, deleting) };
+  const isPermanent =
+    refusal !== undefined && (isLate(observation, deletion) || refusal.includes(NAMESPACE_TERMINATING));
+  if (isPermanent && step.kind !== "DeleteBackup") return failed(refusal);
+  const deleting = operationFor(observation, "Delete", observation.cluster.name);
+  return { kind: "InProgress", decision: act(step, "FinalBackup", message, deleting) };
 }
 
 function waiting(observation: Observation, message: string): FinalBackupProgress {
-  const deleting = operation(observation, "Delete", observation.cluster.name);
-  return { kind: "UnderWay", decision: wait("FinalBackup", message, RETRY_MS.pod, deleting) };
+  const deleting = operationFor(observation, "Delete", observation.cluster.name);
+  return { kind: "InProgress", decision: wait("FinalBackup", message, RETRY_MS.pod, deleting) };
 }
 
 function isLate({ nowMs }: Observation, { startedMs }: Deletion): boolean {
   return nowMs - startedMs >= START_LIMIT_MS;
 }
 
-function failed(why: string): FinalBackupProgress {
-  return { kind: "Failed", why };
+function failed(cause: string): FinalBackupProgress {
+  return { kind: "Failed", cause };
 }
 
 function describe({ name, message }: DeletionBackup): string {

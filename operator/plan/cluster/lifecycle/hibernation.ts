@@ -1,9 +1,9 @@
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { learner } from "../membership/learner.ts";
 import { claimAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { type Quorate, hasQuorum, healthyVoters, majority, voters } from "../quorum.ts";
+import { type QuorateObservation, hasQuorum, healthyVoters, majority, voters } from "../quorum.ts";
 import { repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 
@@ -13,30 +13,40 @@ import { grow } from "../membership/replicas.ts";
  */
 export function hibernation(observation: Observation): Decision | undefined {
   const { cluster, statefulSet } = observation;
-  if (cluster.wanted > 0) return undefined;
-  if (statefulSet === undefined || statefulSet.replicas === 0) return sleep(observation);
-  return hasQuorum(observation) ? (learner(observation) ?? fallAsleep(observation)) : undefined;
+  if (cluster.desired > 0) return undefined;
+  if (statefulSet === undefined || statefulSet.replicas === 0) return reportHibernation(observation);
+  return hasQuorum(observation) ? (learner(observation) ?? stopPods(observation)) : undefined;
 }
 
 /** A change of members that sleep came upon is gone on with when the cluster wakes up: what is known of it stays known. */
-function sleep(observation: Observation): Decision {
-  const { pods, cluster, latched } = observation;
-  const change = latched.operation?.memberId === undefined ? undefined : latched.operation;
+function reportHibernation(observation: Observation): Decision {
+  const { pods, cluster, recorded } = observation;
+  const membershipChange = recorded.operation?.memberId === undefined ? undefined : recorded.operation;
   if (pods.length > 0) {
     const message = `waiting for ${pods.map((pod) => pod.name).join(", ")} to stop`;
-    return wait("Hibernating", message, RETRY_MS.pod, change ?? operation(observation, "Hibernate", cluster.name));
+    return wait(
+      "Hibernating",
+      message,
+      RETRY_MS.pod,
+      membershipChange ?? operationFor(observation, "Hibernate", cluster.name),
+    );
   }
   const message = "spec.replicas is 0: no pods are running, and the data is kept";
-  return { step: { kind: "None" }, reason: "Hibernated", message, ...(change && { operation: change }) };
+  return {
+    step: { kind: "None" },
+    reason: "Hibernated",
+    message,
+    ...(membershipChange && { operation: membershipChange }),
+  };
 }
 
 /** A claim that is being deleted goes as soon as its pod stops: enough others have to stay to wake up with. */
-function fallAsleep(observation: Quorate): Decision {
-  const hibernate = operation(observation, "Hibernate", observation.cluster.name);
-  const lasting = healthyVoters(observation).filter(
+function stopPods(observation: QuorateObservation): Decision {
+  const hibernate = operationFor(observation, "Hibernate", observation.cluster.name);
+  const votersWithClaims = healthyVoters(observation).filter(
     ({ ordinal }) => claimAt(observation, ordinal)?.terminating !== true,
   );
-  if (lasting.length >= majority(voters(observation).length)) {
+  if (votersWithClaims.length >= majority(voters(observation).length)) {
     const message = "spec.replicas is 0: stopping the pods and keeping the data";
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Hibernating", message, hibernate);
   }

@@ -2,12 +2,12 @@ import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
 /** Takes no step while `spec.paused` is set. The status is still updated, and keeps the operation in progress. */
-export function pause({ cluster, latched }: Observation): Decision | undefined {
+export function pause({ cluster, recorded }: Observation): Decision | undefined {
   if (!cluster.paused) return undefined;
   return {
     step: { kind: "None" },
     reason: "Paused",
     message: "spec.paused is true: the operator makes no changes until it is false",
-    ...(latched.operation && { operation: latched.operation }),
+    ...(recorded.operation && { operation: recorded.operation }),
   };
 }

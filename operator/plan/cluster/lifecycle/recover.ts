@@ -1,10 +1,10 @@
 import { podName } from "../../../types/names.ts";
-import { unreadVolumes } from "./back-up-volumes.ts";
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { volumesNeedingBackup } from "./back-up-volumes.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { complaint } from "../member-pod.ts";
+import { unhealthyPodMessage } from "../member-pod.ts";
 import type { Observation, Recovery } from "../observation.ts";
-import { serves } from "../quorum.ts";
+import { hasServingQuorum } from "../quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
 /** How long a starting member is waited for. One that never received its data starts for ever. */
@@ -18,32 +18,32 @@ const STARTING_LIMIT_MS = 120_000;
  * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes of the other
  * members, and restores the named member's backup in place.
  */
-export function recover(observation: Observation, course: Decision): Decision {
+export function recover(observation: Observation, decision: Decision): Decision {
   const { recovery, cluster } = observation;
-  const isStuck = course.step.kind === "Wait" && (course.reason === "QuorumLost" || course.reason === "Resuming");
-  if (recovery?.isCurrent !== true || !isStuck || serves(observation)) return course;
-  if (cluster.wanted === 0) return blocked(observation, "spec.replicas is 0");
+  const isStuck = decision.step.kind === "Wait" && (decision.reason === "QuorumLost" || decision.reason === "Resuming");
+  if (recovery?.isCurrent !== true || !isStuck || hasServingQuorum(observation)) return decision;
+  if (cluster.desired === 0) return blocked(observation, "spec.replicas is 0");
   if (majoritySurvives(observation))
     return blocked(
       observation,
       "a majority of the members is running, and no data is lost if they can reach each other",
     );
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
-  if (!chosen) return blocked(observation, noSurvivor(observation, recovery));
-  return backUp(observation, recovery) ?? awaitStarting(observation) ?? begin(observation, chosen);
+  if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
+  return backUp(observation, recovery) ?? awaitStarting(observation) ?? beginRecovery(observation, chosen);
 }
 
-function noSurvivor(observation: Observation, { member }: Recovery): string {
+function notSurvivorMessage(observation: Observation, { member }: Recovery): string {
   const pod = observation.pods.find(({ name }) => name === member);
-  return `${member} is not a surviving member: ${pod ? complaint(observation, pod.ordinal) : "the pod does not exist"}`;
+  return `${member} is not a surviving member: ${pod ? unhealthyPodMessage(observation, pod.ordinal) : "the pod does not exist"}`;
 }
 
 /** Learners too: one may have writes that no surviving voter has. One after the other: a store on a volume may have room for one Job only. */
 function backUp(observation: Observation, { backups }: Recovery): Decision | undefined {
-  const inFlight = observation.latched.operation;
-  const again = "increase spec.recovery.attempt to take new snapshots";
+  const inFlight = observation.recorded.operation;
+  const retryAdvice = "increase spec.recovery.attempt to take new snapshots";
   for (const { name, ordinal, process } of runningMembers(observation)) {
-    const backup = backups.find((each) => each.ordinal === ordinal);
+    const backup = backups.find((candidate) => candidate.ordinal === ordinal);
     const message = `backing up ${name} before stopping any pod`;
     // What was in flight keeps its phase: it goes on if the quorum returns.
     if (!backup)
@@ -54,33 +54,33 @@ function backUp(observation: Observation, { backups }: Recovery): Decision | und
     if (backup.state === "Pending")
       return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
     if (backup.state !== "Verified")
-      return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${again}`);
+      return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${retryAdvice}`);
     // The quorum was back between two looks.
     if (backup.revision < process.revision)
-      return blocked(observation, `${name} has accepted writes since EtcdBackup ${backup.name}; ${again}`);
+      return blocked(observation, `${name} has accepted writes since EtcdBackup ${backup.name}; ${retryAdvice}`);
   }
   return undefined;
 }
 
 /** A member that has just come back may have the newest data, or complete the quorum. */
-function awaitStarting({ pods, latched, nowMs }: Observation): Decision | undefined {
+function awaitStarting({ pods, recorded, nowMs }: Observation): Decision | undefined {
   const starting = pods.find(({ name, process }) => {
-    const since = latched.members?.find((row) => row.name === name && row.phase === "Waiting")?.lastTransitionTime;
+    const since = recorded.members?.find((row) => row.name === name && row.phase === "Waiting")?.lastTransitionTime;
     return process.kind === "Starting" && (since === undefined || nowMs - Date.parse(since) < STARTING_LIMIT_MS);
   });
   if (!starting) return undefined;
   const message = `${starting.name} is starting and may have data: the recovery waits up to two minutes for it`;
-  return wait("Recovering", message, RETRY_MS.process, latched.operation);
+  return wait("Recovering", message, RETRY_MS.process, recorded.operation);
 }
 
-function begin(observation: Observation, { name, ordinal, process }: Survivor): Decision {
+function beginRecovery(observation: Observation, { name, ordinal, process }: Survivor): Decision {
   const message = `rebuilding the cluster from revision ${String(process.revision)} of ${name}: stopping all pods first`;
-  const founding = operation(observation, "Bootstrap", podName(observation.cluster.name, 0));
-  const volumes = unreadVolumes(observation);
+  const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
+  const volumes = volumesNeedingBackup(observation);
   const step = { kind: "BeginReplacement", survivor: ordinal, ...(volumes.length > 0 && { volumes }) } as const;
-  return act(step, "Recovering", message, founding);
+  return act(step, "Recovering", message, bootstrapping);
 }
 
-function blocked({ latched }: Observation, why: string): Decision {
-  return wait("RecoveryBlocked", `the recovery cannot start: ${why}`, RETRY_MS.pod, latched.operation);
+function blocked({ recorded }: Observation, cause: string): Decision {
+  return wait("RecoveryBlocked", `the recovery cannot start: ${cause}`, RETRY_MS.pod, recorded.operation);
 }

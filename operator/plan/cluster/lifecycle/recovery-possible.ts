@@ -1,17 +1,17 @@
 import type { ClusterReason } from "../../../types/condition-reason.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { Decision } from "../decision.ts";
-import { complaint, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
+import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { serves } from "../quorum.ts";
+import { hasServingQuorum } from "../quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
 /** `status.quorumLostAt`. It names one outage, which lasts until a member is seen to serve. */
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
-  const { latched, cluster, nowMs } = observation;
-  if (serves(observation)) return undefined;
-  const isLost = latched.clusterId !== undefined && cluster.wanted > 0 && reason !== "Resuming";
-  return latched.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
+  const { recorded, cluster, nowMs } = observation;
+  if (hasServingQuorum(observation)) return undefined;
+  const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && reason !== "Resuming";
+  return recorded.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
 }
 
 /**
@@ -29,31 +29,33 @@ export function recoveryPossible(
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
   const all = survivors(observation);
   const [best] = all;
-  if (!best) return { type, status: "False", reason: "NoSurvivor", message: noSurvivor(observation) };
+  if (!best) return { type, status: "False", reason: "NoSurvivor", message: noSurvivorMessage(observation) };
   if (majoritySurvives(observation)) {
     const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
     return { type, status: "False", reason: "QuorumLost", message };
   }
   const sentences = [
-    ...all.map((survivor) => describe(observation, survivor, lostAt)),
+    ...all.map((survivor) => describeSurvivor(observation, survivor, lostAt)),
     ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
     `If the other members cannot return, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
 
-function noSurvivor(observation: Observation): string {
-  const silent = observation.pods.filter((pod) => !hasFreshVolume(pod)).map(({ ordinal }) => ordinal);
-  const complaints = [...silent, ...ordinalsWithoutPod(observation)].map((ordinal) => complaint(observation, ordinal));
-  return complaints.length === 0
+function noSurvivorMessage(observation: Observation): string {
+  const ordinals = observation.pods.filter((pod) => !hasFreshVolume(pod)).map(({ ordinal }) => ordinal);
+  const problems = [...ordinals, ...ordinalsWithoutPod(observation)].map((ordinal) =>
+    unhealthyPodMessage(observation, ordinal),
+  );
+  return problems.length === 0
     ? "no volume holds member data: restore a backup in place"
-    : `no member has reported its data yet. The data may still exist: ${complaints.join("; ")}`;
+    : `no member has reported its data yet. The data may still exist: ${problems.join("; ")}`;
 }
 
 /** Revisions are recorded once a minute, so the loss that is known is a lower bound. */
-function describe(observation: Observation, { name, process }: Survivor, lostAt: string): string {
-  const { members = [] } = observation.latched;
-  const known = [...members, ...runningMembers(observation).map((each) => each.process)];
+function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
+  const { members = [] } = observation.recorded;
+  const known = [...members, ...runningMembers(observation).map((member) => member.process)];
   const behind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
   const contact = members.find((row) => row.name === name)?.lastContactTime ?? lostAt;
   return `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${behind > 0 ? `at least ${String(behind)}` : "none observed"})`;

@@ -1,10 +1,10 @@
 import { claimName, podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
 import { claimAt, hasFreshVolume, podAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { hasQuorum, serves } from "../quorum.ts";
+import { hasQuorum, hasServingQuorum } from "../quorum.ts";
 
 /**
  * Plans a restore in place, which replaces the data of an existing cluster.
@@ -18,95 +18,97 @@ import { hasQuorum, serves } from "../quorum.ts";
  */
 export function replaceData(
   observation: Observation,
-  course: (observation: Observation) => Decision,
+  planLifecycle: (observation: Observation) => Decision,
 ): Decision | undefined {
-  const { replacement, latched } = observation;
+  const { replacement, recorded } = observation;
   if (!replacement) return undefined;
-  if (begins(observation)) {
+  if (shouldBegin(observation)) {
     const message = "an EtcdRestore is replacing the cluster's data: stopping the pods first";
-    return act({ kind: "BeginReplacement" }, "RestoringVolume", message, replacing(observation));
+    return act({ kind: "BeginReplacement" }, "RestoringVolume", message, bootstrapOperation(observation));
   }
   if (!replacement.begun) return undefined;
-  if (latched.clusterId !== undefined) return clearAway(observation, course);
-  if (replacement.begun.isGivenUp && isReturnable(observation)) return giveBack(observation);
-  const isFounded = observation.pods.some(({ isFormer, process }) => isFormer !== true && process.kind === "Running");
-  if (isFounded) return course(alone(observation));
-  return restoreSeedVolume(observation) ?? stopFormer(observation) ?? course(alone(observation));
+  if (recorded.clusterId !== undefined) return deleteFormerClaims(observation, planLifecycle);
+  if (replacement.begun.isAbandoned && canRollBack(observation)) return rollBack(observation);
+  const isBootstrapped = observation.pods.some(
+    ({ isFormer, process }) => isFormer !== true && process.kind === "Running",
+  );
+  if (isBootstrapped) return planLifecycle(asSingleMember(observation));
+  return restoreSeedVolume(observation) ?? stopFormerPods(observation) ?? planLifecycle(asSingleMember(observation));
 }
 
 /** A restore that cannot go back goes on: only another one can take its place, once nobody waits for it. */
-function begins(observation: Observation): boolean {
-  const { replacement, latched, cluster } = observation;
-  if (replacement?.isAsked !== true || cluster.wanted === 0) return false;
-  if (!replacement.begun && replacement.isOfSurvivor && serves(observation)) return false;
-  if (!replacement.begun) return latched.clusterId !== undefined;
-  if (!replacement.begun.isGivenUp) return false;
-  return latched.clusterId === undefined ? !isReturnable(observation) : isLost(observation);
+function shouldBegin(observation: Observation): boolean {
+  const { replacement, recorded, cluster } = observation;
+  if (replacement?.isRequested !== true || cluster.desired === 0) return false;
+  if (!replacement.begun && replacement.isFromSurvivor && hasServingQuorum(observation)) return false;
+  if (!replacement.begun) return recorded.clusterId !== undefined;
+  if (!replacement.begun.isAbandoned) return false;
+  return recorded.clusterId === undefined ? !canRollBack(observation) : isRestoredDataLost(observation);
 }
 
 /** Whether the former data are in their place, all of them: the permit of the restored ones has not been given. */
-function isReturnable({ replacement, latched }: Observation): boolean {
-  return replacement?.begun?.hasWayBack === true && !latched.seed;
+function canRollBack({ replacement, recorded }: Observation): boolean {
+  return replacement?.begun?.canRollBack === true && !recorded.seed;
 }
 
 /** Whether the restored data are gone, while those who could have had copies of them were still to join. */
-function isLost(observation: Observation): boolean {
+function isRestoredDataLost(observation: Observation): boolean {
   const pod = podAt(observation, 0);
-  return claimAt(observation, 0)?.isFilled !== true || (pod !== undefined && hasFreshVolume(pod));
+  return claimAt(observation, 0)?.isRestored !== true || (pod !== undefined && hasFreshVolume(pod));
 }
 
 /** The volumes are as they were: what was made beside the data goes when the member serves that has them. */
-function giveBack(observation: Observation): Decision {
-  const { filling, pods, statefulSet, cluster } = observation;
-  const back = "the restore was aborted, and the cluster resumes with its previous data";
-  const resuming = operation(observation, "Resume", cluster.name);
-  if (filling && filling.job.kind !== "Missing" && filling.job.kind !== "Terminating")
-    return act({ kind: "DeleteRestoreJob" }, "RestoreFailed", back, resuming);
+function rollBack(observation: Observation): Decision {
+  const { seedRestore, pods, statefulSet, cluster } = observation;
+  const message = "the restore was aborted, and the cluster resumes with its previous data";
+  const resuming = operationFor(observation, "Resume", cluster.name);
+  if (seedRestore && seedRestore.job.kind !== "Missing" && seedRestore.job.kind !== "Terminating")
+    return act({ kind: "DeleteRestoreJob" }, "RestoreFailed", message, resuming);
   if ((statefulSet?.replicas ?? 0) > 0)
-    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoreFailed", back, resuming);
-  if (pods.length > 0 || filling?.job.kind === "Terminating")
-    return wait("RestoreFailed", `${back} once its last pod has stopped`, RETRY_MS.pod, resuming);
-  return act({ kind: "AbandonReplacement" }, "RestoreFailed", back, resuming);
+    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoreFailed", message, resuming);
+  if (pods.length > 0 || seedRestore?.job.kind === "Terminating")
+    return wait("RestoreFailed", `${message} once its last pod has stopped`, RETRY_MS.pod, resuming);
+  return act({ kind: "AbandonReplacement" }, "RestoreFailed", message, resuming);
 }
 
 /** Whoever was started for the former data is not to serve them under this name. */
-function stopFormer(observation: Observation): Decision | undefined {
+function stopFormerPods(observation: Observation): Decision | undefined {
   const former = observation.pods.filter(({ isFormer }) => isFormer === true).map(({ name }) => name);
   if (former.length === 0) return undefined;
   const message = `stopping the pods that run with the previous data: ${former.join(", ")}`;
   return (observation.statefulSet?.replicas ?? 0) > 0
-    ? act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, replacing(observation))
-    : wait("RestoringVolume", message, RETRY_MS.pod, replacing(observation));
+    ? act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, bootstrapOperation(observation))
+    : wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
 /** The former claims go once the new data serve, and before there are pods that could mount them. */
-function clearAway(observation: Observation, course: (observation: Observation) => Decision): Decision {
-  const left = observation.claims.filter(({ ordinal }) => ordinal > 0);
-  if (!hasQuorum(observation)) return course(alone(observation));
-  if (left.length === 0)
+function deleteFormerClaims(observation: Observation, planLifecycle: (observation: Observation) => Decision): Decision {
+  const formerClaims = observation.claims.filter(({ ordinal }) => ordinal > 0);
+  if (!hasQuorum(observation)) return planLifecycle(asSingleMember(observation));
+  if (formerClaims.length === 0)
     return act(
       { kind: "EndReplacement" },
       "RestoringVolume",
       "the cluster is serving the restored data",
-      replacing(observation),
+      bootstrapOperation(observation),
     );
-  const decision = course({ ...alone(observation), claims: observation.claims });
+  const decision = planLifecycle({ ...asSingleMember(observation), claims: observation.claims });
   if (decision.step.kind !== "None") return decision;
-  const names = left.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
+  const names = formerClaims.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
   const message = `the cluster is serving the restored data; waiting for the deletion of the old PVCs: ${names}`;
-  return wait("RestoringVolume", message, RETRY_MS.pod, replacing(observation));
+  return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
 /** A cluster that has, and is to have, its first member alone. */
-function alone(observation: Observation): Observation {
+function asSingleMember(observation: Observation): Observation {
   const { cluster, claims } = observation;
   return {
     ...observation,
-    cluster: { ...cluster, wanted: 1 },
+    cluster: { ...cluster, desired: 1 },
     claims: claims.filter(({ ordinal }) => ordinal === 0),
   };
 }
 
-function replacing(observation: Observation): ReturnType<typeof operation> {
-  return operation(observation, "Bootstrap", podName(observation.cluster.name, 0));
+function bootstrapOperation(observation: Observation): ReturnType<typeof operationFor> {
+  return operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
 }

@@ -1,4 +1,4 @@
-import { act, operation } from "../make-decision.ts";
+import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, hasFreshVolume, isHealthy } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
@@ -13,20 +13,20 @@ import { hasQuorum, voters } from "../quorum.ts";
 export function restartOutdated(
   observation: Observation,
   inFlight?: Operation,
-  among: readonly Pod[] = observation.pods,
+  candidates: readonly Pod[] = observation.pods,
 ): Decision | undefined {
   if (!observation.statefulSet?.templateObserved) return undefined;
-  const pod = among.find(
+  const pod = candidates.find(
     (candidate) =>
       !candidate.upToDate &&
       !candidate.terminating &&
       !candidate.ready &&
-      !doesItsPart(observation, candidate) &&
+      !runsHealthyMember(observation, candidate) &&
       survivesRestart(observation, candidate),
   );
   if (!pod) return undefined;
   const message = `restarting ${pod.name} first, because it is outdated and unhealthy`;
-  const rolling = { ...(inFlight ?? operation(observation, "Rollout", pod.name)), podUid: pod.uid };
+  const rolling = { ...(inFlight ?? operationFor(observation, "Rollout", pod.name)), podUid: pod.uid };
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }
 
@@ -39,7 +39,7 @@ export function survivesRestart(observation: Observation, pod: Pod): boolean {
   return hasQuorum(observation) && voters(observation).length >= 3;
 }
 
-function doesItsPart(observation: Observation, pod: Pod): boolean {
+function runsHealthyMember(observation: Observation, pod: Pod): boolean {
   const { members = [] } = observation;
   return members.some((member) => member.ordinal === pod.ordinal && isHealthy(observation, member));
 }

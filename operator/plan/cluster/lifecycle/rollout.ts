@@ -1,10 +1,10 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { complaint, isHealthy, leaderOf, podAt } from "../member-pod.ts";
+import { unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { moveLeader } from "../membership/move-leader.ts";
 import type { Member, Pod } from "../observation.ts";
-import { type Quorate, voters } from "../quorum.ts";
+import { type QuorateObservation, voters } from "../quorum.ts";
 import { survivesRestart } from "./restart-outdated.ts";
 import { awaitTemplateFit, blockRestart } from "./template-fit.ts";
 
@@ -19,21 +19,21 @@ const SLOW_START_MS = 600_000;
  * that does not come back halts the rollout. A cluster of one or two members has no voter to spare, so a restart causes
  * a short, unavoidable outage.
  */
-export function rollout(observation: Quorate): Decision | undefined {
-  const { statefulSet, latched } = observation;
+export function rollout(observation: QuorateObservation): Decision | undefined {
+  const { statefulSet, recorded } = observation;
   if (!statefulSet?.templateObserved) {
     const message = "waiting for the StatefulSet controller to observe the current pod template";
-    return wait("RolloutInProgress", message, RETRY_MS.process, latched.operation);
+    return wait("RolloutInProgress", message, RETRY_MS.process, recorded.operation);
   }
-  const unfit = awaitTemplateFit(observation);
-  if (unfit) return unfit;
+  const blocked = awaitTemplateFit(observation);
+  if (blocked) return blocked;
   const outdated = voters(observation).flatMap((voter) => {
     const pod = podAt(observation, voter.ordinal);
     return pod && !pod.upToDate ? [{ voter, pod }] : [];
   });
-  const isUnderWay = outdated.length > 0 || latched.operation?.type === "Rollout";
-  if (!isUnderWay) return undefined;
-  return halt(observation) ?? restartNext(observation, outdated);
+  const isInProgress = outdated.length > 0 || recorded.operation?.type === "Rollout";
+  if (!isInProgress) return undefined;
+  return awaitHealthyVoters(observation) ?? restartNext(observation, outdated);
 }
 
 interface Outdated {
@@ -41,51 +41,52 @@ interface Outdated {
   readonly pod: Pod;
 }
 
-function halt(observation: Quorate): Decision | undefined {
-  const { nowMs, latched } = observation;
-  const sick = voters(observation).find((voter) => {
+function awaitHealthyVoters(observation: QuorateObservation): Decision | undefined {
+  const { nowMs, recorded } = observation;
+  const unhealthy = voters(observation).find((voter) => {
     const pod = podAt(observation, voter.ordinal);
     // The template of now may be what lets the operator see it again.
     if (pod?.process.kind === "LoginRequired" && pod.process.healthy && !pod.upToDate) return false;
     return !isHealthy(observation, voter) || pod?.ready !== true;
   });
-  if (sick?.ordinal === undefined) return undefined;
-  const inFlight = latched.operation;
-  const pod = podAt(observation, sick.ordinal);
+  if (unhealthy?.ordinal === undefined) return undefined;
+  const inFlight = recorded.operation;
+  const pod = podAt(observation, unhealthy.ordinal);
   const isStalled =
-    nowMs - troubledSinceMs(observation, sick.ordinal) >= (pod && isStarting(pod) ? SLOW_START_MS : STALLED_AFTER_MS);
-  const message = `the rollout is ${isStalled ? "stalled" : "waiting"}: ${complaint(observation, sick.ordinal)}`;
+    nowMs - unhealthySinceMs(observation, unhealthy.ordinal) >=
+    (pod && isStarting(pod) ? SLOW_START_MS : STALLED_AFTER_MS);
+  const message = `the rollout is ${isStalled ? "stalled" : "waiting"}: ${unhealthyPodMessage(observation, unhealthy.ordinal)}`;
   return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.process, inFlight);
 }
 
 /** The Ready condition lags. While it is True, its time says since when the pod was well, and only the status knows more. */
-function troubledSinceMs(observation: Quorate, ordinal: number): number {
-  const { nowMs, latched, cluster } = observation;
+function unhealthySinceMs(observation: QuorateObservation, ordinal: number): number {
+  const { nowMs, recorded, cluster } = observation;
   const pod = podAt(observation, ordinal);
   if (pod && !pod.ready) return pod.sinceMs;
-  const row = latched.members?.find(({ name }) => name === podName(cluster.name, ordinal));
+  const row = recorded.members?.find(({ name }) => name === podName(cluster.name, ordinal));
   const since = row?.healthy === false ? (row.lastContactTime ?? row.lastTransitionTime) : undefined;
   return since === undefined ? nowMs : Date.parse(since);
 }
 
-function isStarting({ process, trouble, silentSinceMs, terminating, upToDate }: Pod): boolean {
-  if (trouble !== undefined || terminating || !upToDate) return false;
+function isStarting({ process, problem, silentSinceMs, terminating, upToDate }: Pod): boolean {
+  if (problem !== undefined || terminating || !upToDate) return false;
   return process.kind === "Starting" || (process.kind === "Unreachable" && silentSinceMs === undefined);
 }
 
-function restartNext(observation: Quorate, outdated: readonly Outdated[]): Decision | undefined {
-  const leader = leaderOf(observation);
+function restartNext(observation: QuorateObservation, outdated: readonly Outdated[]): Decision | undefined {
+  const leader = currentLeader(observation);
   const next = outdated.find(({ voter }) => voter.id !== leader?.id) ?? outdated[0];
   if (!next) return undefined;
   const { voter, pod } = next;
-  const rolling = { ...operation(observation, "Rollout", pod.name), podUid: pod.uid };
+  const rolling = { ...operationFor(observation, "Rollout", pod.name), podUid: pod.uid };
   if (!survivesRestart(observation, pod)) {
     const message = `${pod.name} is outdated, but its PVC is being deleted: a restart would lose a disk that the cluster cannot replace`;
     return wait("RolloutBlocked", message, RETRY_MS.person, rolling);
   }
   if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
-  const handOver = moveLeader(observation, voter.id, "RolloutInProgress", rolling);
-  if (handOver) return handOver;
+  const transfer = moveLeader(observation, voter.id, "RolloutInProgress", rolling);
+  if (transfer) return transfer;
   const others = outdated.length - 1;
   const remaining = others === 1 ? "1 pod remains" : `${String(others)} pods remain`;
   const message = `restarting ${pod.name} with the current pod template; ${remaining}`;

@@ -20,7 +20,7 @@ export function runningMembers({ pods }: Observation): readonly Survivor[] {
 
 /** Whether enough of them run to elect a leader, which loses nothing. */
 export function majoritySurvives(observation: Observation): boolean {
-  const { statefulSet, pods, latched } = observation;
+  const { statefulSet, pods, recorded } = observation;
   // Either may be too small: lost members may have no pods, and the last voter may have joined unrecorded.
-  return survivors(observation).length > Math.max(statefulSet?.replicas ?? pods.length, latched.voters ?? 0) / 2;
+  return survivors(observation).length > Math.max(statefulSet?.replicas ?? pods.length, recorded.voters ?? 0) / 2;
 }

@@ -1,7 +1,7 @@
-import { RESTARTS_WAIT } from "../../../types/condition-reason.ts";
+import { RESTARTS_DELAYED_TEXT } from "../../../types/condition-reason.ts";
 import { quantityValue } from "../../../types/quantity.ts";
 import type { Decision } from "../decision.ts";
-import { operation, RETRY_MS, wait } from "../make-decision.ts";
+import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import type { MemberLimits, Observation } from "../observation.ts";
 import { hasQuorum } from "../quorum.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
@@ -15,17 +15,17 @@ export function awaitTemplateFit(observation: Observation): Decision | undefined
   const { statefulSet, pods } = observation;
   // The StatefulSet can have such a template already, if it was applied while the members' sizes were unknown.
   const applied = pods.some(({ upToDate }) => !upToDate) ? statefulSet : undefined;
-  return awaitFit(observation, statefulSet?.wantedLimits) ?? awaitFit(observation, applied);
+  return awaitFit(observation, statefulSet?.desiredLimits) ?? awaitFit(observation, applied);
 }
 
 /** Whether the StatefulSet must keep its pod template. With the new one, an eviction would be enough to stop the writes. */
 export function isTemplateHeld(observation: Observation): boolean {
-  return hasQuorum(observation) && awaitFit(observation, observation.statefulSet?.wantedLimits) !== undefined;
+  return hasQuorum(observation) && awaitFit(observation, observation.statefulSet?.desiredLimits) !== undefined;
 }
 
 /** Says why the data does not fit the pod template that the spec asks for, or returns undefined if it does. */
 export function templateTooSmall(observation: Observation): string | undefined {
-  const { quotaBytes, lowerMemoryBytes } = observation.statefulSet?.wantedLimits ?? {};
+  const { quotaBytes, lowerMemoryBytes } = observation.statefulSet?.desiredLimits ?? {};
   return dataTooLarge(observation, "Rollout", quotaBytes) ?? indexTooLarge(observation, lowerMemoryBytes);
 }
 
@@ -35,8 +35,8 @@ export function indexLimitBytes(memoryBytes: number): number {
 }
 
 /** The decision to leave all pods running, because a restart would do harm. */
-export function blockRestart({ latched }: Observation, cause: string): Decision {
-  const inFlight = latched.operation?.type === "Rollout" ? latched.operation : undefined;
+export function blockRestart({ recorded }: Observation, cause: string): Decision {
+  const inFlight = recorded.operation?.type === "Rollout" ? recorded.operation : undefined;
   return wait("RolloutBlocked", `no pod is restarted, because ${cause}`, RETRY_MS.pod, inFlight);
 }
 
@@ -50,7 +50,7 @@ function awaitQuotaFit(observation: Observation, quotaBytes: number | undefined)
   if (quotaBytes === undefined) return undefined;
   const cause = dataTooLarge(observation, "Rollout", quotaBytes);
   if (cause !== undefined) return blockRestart(observation, cause);
-  const rolling = { ...operation(observation, "Rollout", observation.cluster.name), type: "Rollout" } as const;
+  const rolling = { ...operationFor(observation, "Rollout", observation.cluster.name), type: "Rollout" } as const;
   return defragmentToFit(observation, rolling, quotaBytes) ?? awaitVolumes(observation, quotaBytes);
 }
 
@@ -61,8 +61,8 @@ function awaitVolumes(observation: Observation, quotaBytes: number): Decision | 
     return expansion?.stage !== "FileSystemPending" && (quantityValue(capacity) ?? 0) < 2 * quotaBytes;
   });
   const waiting = isRaised ? awaitExpansion({ ...observation, claims }) : undefined;
-  const held = `the quota of ${sizeText(quotaBytes)} waits for that, ${RESTARTS_WAIT}`;
-  return waiting && { ...waiting, message: `${waiting.message}; ${held}` };
+  const explanation = `the quota of ${sizeText(quotaBytes)} waits for that, ${RESTARTS_DELAYED_TEXT}`;
+  return waiting && { ...waiting, message: `${waiting.message}; ${explanation}` };
 }
 
 function indexTooLarge(observation: Observation, memoryBytes = Infinity): string | undefined {

@@ -4,17 +4,17 @@ import type { Observation } from "../observation.ts";
 import type { FleetCluster } from "./upgrade.ts";
 
 /** The cluster that is rolled before this one, if one is; a cluster without pods waits for nobody. */
-export function upgradeAfter({ upgrade, pods }: Observation): string | undefined {
+export function precedingUpgrade({ upgrade, pods }: Observation): string | undefined {
   if (!upgrade || pods.length === 0) return undefined;
-  const turn = upgradeTurn(upgrade.fleet);
-  return turn === upgrade.key ? undefined : turn;
+  const clusterKey = nextClusterToUpgrade(upgrade.fleet);
+  return clusterKey === upgrade.key ? undefined : clusterKey;
 }
 
 /** The decision to wait while an operator upgrade is rolling another cluster first. */
-export function waitForUpgradeTurn(observation: Observation): Decision | undefined {
-  const turn = upgradeAfter(observation);
-  if (turn === undefined) return undefined;
-  const message = `the operator was upgraded and restarts one cluster at a time: waiting for ${turn}`;
+export function waitForPrecedingUpgrade(observation: Observation): Decision | undefined {
+  const clusterKey = precedingUpgrade(observation);
+  if (clusterKey === undefined) return undefined;
+  const message = `the operator was upgraded and restarts one cluster at a time: waiting for ${clusterKey}`;
   return wait("UpgradeWaiting", message, RETRY_MS.pod);
 }
 
@@ -26,12 +26,12 @@ export function waitForUpgradeTurn(observation: Observation): Decision | undefin
  * stuck for another reason goes last, and healthy clusters go first. Sorting by name makes every reconcile choose the
  * same cluster.
  */
-export function upgradeTurn(fleet: readonly FleetCluster[]): string | undefined {
+export function nextClusterToUpgrade(fleet: readonly FleetCluster[]): string | undefined {
   const clusters = fleet.toSorted((a, b) => (a.key < b.key ? -1 : 1));
   const waiting = clusters.filter(({ change, pods }) => change === "Operator" && pods.length > 0);
   const next =
     clusters.find(isBeingRolled) ??
-    waiting.find(({ isWell, isStuck }) => isWell && !isStuck) ??
+    waiting.find(({ isHealthy, isStuck }) => isHealthy && !isStuck) ??
     waiting.find(({ isStuck }) => !isStuck) ??
     waiting[0];
   return next?.key;

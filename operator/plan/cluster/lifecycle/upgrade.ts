@@ -17,7 +17,7 @@ export interface FleetCluster {
   /** Whether `status.operation` is a rollout. */
   readonly isRolling: boolean;
   readonly pods: readonly { readonly upToDate: boolean; readonly ready: boolean }[];
-  readonly isWell: boolean;
+  readonly isHealthy: boolean;
   /** Whether its status says that it does not get on: something is refused, the quorum is lost, a member is ill. */
   readonly isStuck: boolean;
 }

@@ -1,5 +1,5 @@
 import type { Decision } from "../decision.ts";
-import type { Quorate } from "../quorum.ts";
+import type { QuorateObservation } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { discardSuperseded } from "../storage/renew-volumes.ts";
 import { replaceStatefulSet } from "../storage/replace-stateful-set.ts";
@@ -10,7 +10,7 @@ import { leave } from "./leave.ts";
 import { repair } from "./repair.ts";
 import { grow, shrink } from "./replicas.ts";
 
-type Rule = (observation: Quorate) => Decision | undefined;
+type Rule = (observation: QuorateObservation) => Decision | undefined;
 
 /** The membership rules, in the order in which they are tried: finish a change in progress, repair, and then scale. */
 const MEMBERSHIP_RULES = {
@@ -30,7 +30,7 @@ const MEMBERSHIP_RULES = {
 export type RuleOverrides = { readonly [Name in keyof typeof MEMBERSHIP_RULES]?: Rule | "Skip" };
 
 /** Returns the decision of the first membership rule that applies, or undefined if none does. */
-export function changeMembership(observation: Quorate, overrides: RuleOverrides = {}): Decision | undefined {
+export function changeMembership(observation: QuorateObservation, overrides: RuleOverrides = {}): Decision | undefined {
   for (const rule of Object.values({ ...MEMBERSHIP_RULES, ...overrides })) {
     const decision = rule === "Skip" ? undefined : rule(observation);
     if (decision) return decision;

@@ -2,31 +2,31 @@ import { podName } from "../../../types/names.ts";
 import { RETRY_MS, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import type { Member } from "../observation.ts";
-import type { Quorate } from "../quorum.ts";
+import type { QuorateObservation } from "../quorum.ts";
 import { voters } from "../quorum.ts";
 
 /** Changes of members that somebody else has begun, or that nobody can see the end of: no other one begins before. */
-export function foreignChanges(observation: Quorate): Decision | undefined {
-  const { members, latched, cluster } = observation;
+export function foreignChanges(observation: QuorateObservation): Decision | undefined {
+  const { members, recorded, cluster } = observation;
   const learner = members.find(({ ordinal, isLearner }) => ordinal === undefined && isLearner);
-  if (learner) return foreign(observation, learner);
+  if (learner) return blockOnForeignMember(observation, learner);
   const ordinals = voters(observation).map((voter) => voter.ordinal);
-  const shared = ordinals.find((ordinal, at) => ordinal !== undefined && ordinals.indexOf(ordinal) !== at);
+  const shared = ordinals.find((ordinal, index) => ordinal !== undefined && ordinals.indexOf(ordinal) !== index);
   if (shared === undefined) return undefined;
   const message = `waiting for the cluster to leave the joint configuration that replaces ${podName(cluster.name, shared)}`;
-  return wait("ReplacingMember", message, RETRY_MS.process, latched.operation);
+  return wait("ReplacingMember", message, RETRY_MS.process, recorded.operation);
 }
 
 /**
  * Waits while the cluster has a voter that is not one of its pods. Repairs still run, because they come earlier in the
  * plan. No change that could cost the quorum begins, because the operator cannot check that voter's health.
  */
-export function foreignMembers(observation: Quorate): Decision | undefined {
-  const stranger = observation.members.find(({ ordinal }) => ordinal === undefined);
-  return stranger && foreign(observation, stranger);
+export function foreignMembers(observation: QuorateObservation): Decision | undefined {
+  const unmanaged = observation.members.find(({ ordinal }) => ordinal === undefined);
+  return unmanaged && blockOnForeignMember(observation, unmanaged);
 }
 
-function foreign({ latched, cluster }: Quorate, { id, name }: Member): Decision {
+function blockOnForeignMember({ recorded, cluster }: QuorateObservation, { id, name }: Member): Decision {
   const message = `member ${id} (${name === "" ? "unnamed" : name}) was not added by the operator, and its peer URL matches no pod of StatefulSet ${cluster.name}: remove it with etcdctl member remove`;
-  return wait("ForeignMember", message, RETRY_MS.person, latched.operation);
+  return wait("ForeignMember", message, RETRY_MS.person, recorded.operation);
 }

@@ -1,10 +1,10 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { leave } from "./leave.ts";
-import { complaint, hasFreshVolume, podAt } from "../member-pod.ts";
+import { unhealthyPodMessage, hasFreshVolume, podAt } from "../member-pod.ts";
 import { joinType, nextAttempt } from "./joining.ts";
-import { type Quorate, keepsQuorumWithOneMore } from "../quorum.ts";
+import { type QuorateObservation, keepsQuorumWithOneMore } from "../quorum.ts";
 
 /** How long a renewal waits for a pod on its new volume before it reports that it is blocked. */
 const NEW_VOLUME_LIMIT_MS = 300_000;
@@ -12,7 +12,7 @@ const NEW_VOLUME_LIMIT_MS = 300_000;
 const REASONS = { ScaleUp: "ScalingUp", Renew: "RenewingVolume" } as const;
 
 /** Plans a scale-up: adds a learner for the lowest desired ordinal that has no member and whose pod waits to join. */
-export function join(observation: Quorate): Decision | undefined {
+export function join(observation: QuorateObservation): Decision | undefined {
   const missing = missingOrdinals(observation);
   const [lowest] = missing;
   if (lowest === undefined) return undefined;
@@ -23,32 +23,34 @@ export function join(observation: Quorate): Decision | undefined {
   if (!keepsQuorumWithOneMore(observation)) {
     const message = `${name} cannot join yet: with one more voter, the healthy voters would not be a majority`;
     // A dead voter that is to leave anyway may be the one that is in the way.
-    return leave(observation) ?? wait("MembershipBlocked", message, RETRY_MS.pod, operation(observation, type, name));
+    return (
+      leave(observation) ?? wait("MembershipBlocked", message, RETRY_MS.pod, operationFor(observation, type, name))
+    );
   }
   const message = `adding ${name} as a learner`;
   return act({ kind: "AddLearner", ordinal }, REASONS[type], message, nextAttempt(observation, type, name));
 }
 
-function missingOrdinals({ cluster, members }: Quorate): readonly number[] {
+function missingOrdinals({ cluster, members }: QuorateObservation): readonly number[] {
   const taken = new Set(members.map((member) => member.ordinal));
-  return Array.from({ length: cluster.wanted }, (_, ordinal) => ordinal).filter((ordinal) => !taken.has(ordinal));
+  return Array.from({ length: cluster.desired }, (_, ordinal) => ordinal).filter((ordinal) => !taken.has(ordinal));
 }
 
-function isWaiting(observation: Quorate, ordinal: number): boolean {
+function isWaiting(observation: QuorateObservation, ordinal: number): boolean {
   const pod = podAt(observation, ordinal);
   return pod !== undefined && !pod.terminating && hasFreshVolume(pod);
 }
 
-function waitForPod(observation: Quorate, ordinal: number): Decision {
+function waitForPod(observation: QuorateObservation, ordinal: number): Decision {
   const process = podAt(observation, ordinal)?.process;
   const isForeign = process?.kind === "Waiting" && process.volume === "Foreign";
   const name = podName(observation.cluster.name, ordinal);
   const type = joinType(observation, name);
-  const [joining, trouble] = [operation(observation, type, name), complaint(observation, ordinal)];
-  if (isForeign) return wait("ForeignVolume", trouble, RETRY_MS.person, joining);
+  const [joining, problem] = [operationFor(observation, type, name), unhealthyPodMessage(observation, ordinal)];
+  if (isForeign) return wait("ForeignVolume", problem, RETRY_MS.person, joining);
   if (type === "Renew" && observation.nowMs - joining.startedMs >= NEW_VOLUME_LIMIT_MS) {
-    const message = `the cluster is one member short, because ${trouble}: fix the cause, or revert the spec`;
+    const message = `the cluster is one member short, because ${problem}: fix the cause, or revert the spec`;
     return wait("RenewalBlocked", message, RETRY_MS.pod, joining);
   }
-  return wait(REASONS[type], trouble, RETRY_MS.pod, joining);
+  return wait(REASONS[type], problem, RETRY_MS.pod, joining);
 }

@@ -1,10 +1,10 @@
-import { operation } from "../make-decision.ts";
+import { operationFor } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 
 /** The operation under which a pod without a member joins: the renewal of its volume, or else a scale-up. */
-export function joinType({ latched }: Observation, pod: string): "Renew" | "ScaleUp" {
-  return latched.operation?.type === "Renew" && latched.operation.target === pod ? "Renew" : "ScaleUp";
+export function joinType({ recorded }: Observation, pod: string): "Renew" | "ScaleUp" {
+  return recorded.operation?.type === "Renew" && recorded.operation.target === pod ? "Renew" : "ScaleUp";
 }
 
 /** Returns the operation for adding a new learner. If the operation already had a learner, `attempt` goes up by one. */
@@ -13,7 +13,7 @@ export function nextAttempt(
   type: "ScaleUp" | "Renew" | "Replace",
   target: string,
 ): Operation {
-  const { phase, attempt, startedMs, memberId, podUid } = operation(observation, type, target);
+  const { phase, attempt, startedMs, memberId, podUid } = operationFor(observation, type, target);
   // A renewal begins with the ID of the member that left.
   const hadLearner = (type === "Renew" ? podUid : memberId) !== undefined;
   return { type, phase, target, startedMs, attempt: hadLearner ? attempt + 1 : attempt };

@@ -1,10 +1,10 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, since, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, since, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, complaint, dataOf, hasFreshVolume, isHealthy, podAt } from "../member-pod.ts";
+import { claimAt, unhealthyPodMessage, volumeMemberId, hasFreshVolume, isHealthy, podAt } from "../member-pod.ts";
 import type { Member, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
-import { type Quorate, voters } from "../quorum.ts";
+import { type QuorateObservation, voters } from "../quorum.ts";
 import { joinType } from "./joining.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
 
@@ -15,10 +15,10 @@ const LEARNER_LIMIT_MS = 600_000;
  * Plans the next step for the cluster's learner: permit it to join, promote it, or remove it if it cannot finish. No
  * other membership change begins while a learner exists.
  */
-export function learner(observation: Quorate): Decision | undefined {
+export function learner(observation: QuorateObservation): Decision | undefined {
   const joining = observation.members.find((member) => member.isLearner);
   if (joining?.ordinal === undefined) return undefined;
-  const arrival: Arrival = {
+  const context: LearnerContext = {
     observation,
     joining,
     ordinal: joining.ordinal,
@@ -26,12 +26,12 @@ export function learner(observation: Quorate): Decision | undefined {
     replaced: voters(observation).find((voter) => voter.ordinal === joining.ordinal),
     pod: podAt(observation, joining.ordinal),
   };
-  const inFlight = operationOf(arrival);
-  return giveUp(arrival, inFlight) ?? goOn(arrival, inFlight);
+  const inFlight = learnerOperation(context);
+  return removeIfUnviable(context, inFlight) ?? advanceLearner(context, inFlight);
 }
 
-interface Arrival {
-  readonly observation: Quorate;
+interface LearnerContext {
+  readonly observation: QuorateObservation;
   readonly joining: Member;
   readonly ordinal: number;
   readonly name: string;
@@ -41,27 +41,27 @@ interface Arrival {
 }
 
 /** What was begun for this very learner goes on, whatever it is called now. Its time runs from when it was first seen. */
-function operationOf({ observation, joining, name, replaced }: Arrival): Operation {
-  const { latched, nowMs } = observation;
-  if (latched.operation?.memberId === joining.id) return latched.operation;
+function learnerOperation({ observation, joining, name, replaced }: LearnerContext): Operation {
+  const { recorded, nowMs } = observation;
+  if (recorded.operation?.memberId === joining.id) return recorded.operation;
   // A restore in place that came to nothing took with it what was known of the learner.
-  const isForgotten = latched.operation?.type === "Resume" || latched.operation?.type === "Bootstrap";
-  const wanted = isForgotten ? "Resume" : replaced ? "Replace" : joinType(observation, name);
-  const { type, phase, target, attempt } = operation(observation, wanted, name);
+  const isRecordLost = recorded.operation?.type === "Resume" || recorded.operation?.type === "Bootstrap";
+  const operationType = isRecordLost ? "Resume" : replaced ? "Replace" : joinType(observation, name);
+  const { type, phase, target, attempt } = operationFor(observation, operationType, name);
   return { type, phase, target, attempt, memberId: joining.id, startedMs: nowMs };
 }
 
-function giveUp(arrival: Arrival, inFlight: Operation): Decision | undefined {
-  const { observation, joining, ordinal, name, replaced, pod } = arrival;
-  const remove = (reason: "ScalingDown" | "LearnerCatchingUp" | "LearnerStuck", why: string): Decision =>
-    act({ kind: "RemoveMember", memberId: joining.id, ordinal }, reason, `removing ${name}: ${why}`, inFlight);
-  if (ordinal >= observation.cluster.wanted) return remove("ScalingDown", "spec.replicas no longer includes it");
-  if (replaced && pod && dataOf(pod) === replaced.id) {
+function removeIfUnviable(context: LearnerContext, inFlight: Operation): Decision | undefined {
+  const { observation, joining, ordinal, name, replaced, pod } = context;
+  const remove = (reason: "ScalingDown" | "LearnerCatchingUp" | "LearnerStuck", cause: string): Decision =>
+    act({ kind: "RemoveMember", memberId: joining.id, ordinal }, reason, `removing ${name}: ${cause}`, inFlight);
+  if (ordinal >= observation.cluster.desired) return remove("ScalingDown", "spec.replicas no longer includes it");
+  if (replaced && pod && volumeMemberId(pod) === replaced.id) {
     return remove("LearnerCatchingUp", "the member that it was replacing still has its disk");
   }
-  if (pod && lostItsDisk(joining, pod, inFlight))
+  if (pod && hasLostDisk(joining, pod, inFlight))
     return remove("LearnerCatchingUp", "it lost its disk before it was promoted");
-  if (isOverdue(arrival, inFlight)) {
+  if (isOverdue(context, inFlight)) {
     return remove(
       "LearnerStuck",
       `it has not caught up ${since(inFlight.startedMs)}, and has made no progress for 10 minutes`,
@@ -71,7 +71,7 @@ function giveUp(arrival: Arrival, inFlight: Operation): Decision | undefined {
 }
 
 /** Its id is used up: the leader counts on what it has acknowledged. So it may be if nobody knows any more who had leave. */
-function lostItsDisk(joining: Member, { process, uid }: Pod, { podUid, type }: Operation): boolean {
+function hasLostDisk(joining: Member, { process, uid }: Pod, { podUid, type }: Operation): boolean {
   if (process.kind !== "Waiting") return false;
   if (process.volume === "Lost" && process.memberId === joining.id) return true;
   if (!["Empty", "Lost"].includes(process.volume)) return false;
@@ -79,16 +79,16 @@ function lostItsDisk(joining: Member, { process, uid }: Pod, { podUid, type }: O
 }
 
 /** Whoever is healthy is asked to vote at least once: it may have caught up while nobody looked. */
-function isOverdue({ observation, joining, pod }: Arrival, { startedMs, phase }: Operation): boolean {
+function isOverdue({ observation, joining, pod }: LearnerContext, { startedMs, phase }: Operation): boolean {
   if (observation.nowMs - Math.max(startedMs, pod?.progressedMs ?? startedMs) < LEARNER_LIMIT_MS) return false;
   return ["Promote", "FinishReplace"].includes(phase) || !isHealthy(observation, joining);
 }
 
-function goOn(arrival: Arrival, inFlight: Operation): Decision {
-  const { observation, joining, ordinal, name, pod } = arrival;
-  if (isHealthy(observation, joining)) return giveVote(arrival, inFlight);
+function advanceLearner(context: LearnerContext, inFlight: Operation): Decision {
+  const { observation, joining, ordinal, name, pod } = context;
+  if (isHealthy(observation, joining)) return promote(context, inFlight);
   if (!pod || pod.terminating)
-    return wait("LearnerCatchingUp", complaint(observation, ordinal), RETRY_MS.pod, inFlight);
+    return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.pod, inFlight);
   if (holdsRemovedData(observation, pod)) return recycle(observation, pod, inFlight);
   const isOutdated = observation.statefulSet?.templateObserved === true && !pod.upToDate;
   const isFresh = hasFreshVolume(pod);
@@ -101,11 +101,11 @@ function goOn(arrival: Arrival, inFlight: Operation): Decision {
     const step = { kind: "GrantJoin", pod: name, podUid: pod.uid, memberId: joining.id } as const;
     return act(step, "LearnerCatchingUp", message, { ...inFlight, podUid: pod.uid });
   }
-  return wait("LearnerCatchingUp", complaint(observation, ordinal), RETRY_MS.process, inFlight);
+  return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.process, inFlight);
 }
 
 /** The server knows whether it has caught up, and refuses until then. */
-function giveVote({ joining, ordinal, name, replaced }: Arrival, inFlight: Operation): Decision {
+function promote({ joining, ordinal, name, replaced }: LearnerContext, inFlight: Operation): Decision {
   const message = `${name} has been catching up ${since(inFlight.startedMs)}, and will then be promoted`;
   if (!replaced) {
     return act({ kind: "Promote", memberId: joining.id, ordinal }, "LearnerCatchingUp", message, inFlight);

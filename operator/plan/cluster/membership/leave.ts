@@ -1,9 +1,9 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { podAt } from "../member-pod.ts";
 import { moveLeader } from "./move-leader.ts";
-import { type Quorate, keepsQuorumWithout, voters } from "../quorum.ts";
+import { type QuorateObservation, keepsQuorumWithout, voters } from "../quorum.ts";
 
 /** Time for kube-proxy and load balancers to notice that a pod has left the Service, and for its requests to finish. */
 const DRAIN_MS = 5000;
@@ -12,22 +12,22 @@ const DRAIN_MS = 5000;
  * Plans a scale-down: removes the voters beyond the desired size, highest ordinal first. If removing that one would
  * cost the quorum, an unhealthy one may be removed before it. A leader transfers leadership before it is removed.
  */
-export function leave(observation: Quorate): Decision | undefined {
+export function leave(observation: QuorateObservation): Decision | undefined {
   const { cluster } = observation;
   const leavers = voters(observation)
-    .flatMap(({ id, ordinal }) => (ordinal !== undefined && ordinal >= cluster.wanted ? [{ id, ordinal }] : []))
+    .flatMap(({ id, ordinal }) => (ordinal !== undefined && ordinal >= cluster.desired ? [{ id, ordinal }] : []))
     .toSorted((a, b) => b.ordinal - a.ordinal);
   const [highest] = leavers;
   if (!highest) return undefined;
   const leaver = leavers.find(({ id }) => keepsQuorumWithout(observation, id));
   const name = podName(observation.cluster.name, (leaver ?? highest).ordinal);
-  const leaving = operation(observation, "ScaleDown", name);
+  const leaving = operationFor(observation, "ScaleDown", name);
   if (!leaver) {
     const message = `cannot remove ${name} yet: without it, the healthy voters would not be a majority`;
     return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
   }
-  const handOver = moveLeader(observation, leaver.id, "ScalingDown", leaving);
-  if (handOver) return handOver;
+  const transfer = moveLeader(observation, leaver.id, "ScalingDown", leaving);
+  if (transfer) return transfer;
   if (isDraining(observation, leaver.ordinal))
     return wait(
       "ScalingDown",
@@ -40,7 +40,7 @@ export function leave(observation: Quorate): Decision | undefined {
 }
 
 /** Whether the pod has only just left the client Service. */
-export function isDraining(observation: Quorate, ordinal: number): boolean {
+export function isDraining(observation: QuorateObservation, ordinal: number): boolean {
   const { withdrawnMs = -Infinity } = podAt(observation, ordinal) ?? {};
   return Math.abs(observation.nowMs - withdrawnMs) < DRAIN_MS;
 }

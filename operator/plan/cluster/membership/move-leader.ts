@@ -1,10 +1,10 @@
 import type { HexId } from "../../../types/hex-id.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { leaderOf, memberName, podAt } from "../member-pod.ts";
+import { currentLeader, memberName, podAt } from "../member-pod.ts";
 import type { Member } from "../observation.ts";
 import type { Operation } from "../operation.ts";
-import { type Quorate, healthyVoters } from "../quorum.ts";
+import { type QuorateObservation, healthyVoters } from "../quorum.ts";
 import type { MemberAtOrdinal } from "../step.ts";
 
 /**
@@ -12,7 +12,7 @@ import type { MemberAtOrdinal } from "../step.ts";
  * cluster would be unavailable until an election finished.
  */
 export function moveLeader(
-  observation: Quorate,
+  observation: QuorateObservation,
   from: HexId,
   reason: "ScalingDown" | "RenewingVolume" | "RolloutInProgress",
   inFlight: Operation,
@@ -20,23 +20,28 @@ export function moveLeader(
   const healthy = healthyVoters(observation);
   const outgoing = healthy.find((voter) => voter.id === from);
   if (!outgoing) return undefined;
-  const leader = leaderOf(observation);
+  const leader = currentLeader(observation);
   if (!leader) return wait(reason, "waiting for a leader to be elected", RETRY_MS.process, inFlight);
   if (leader.id !== from) return undefined;
-  const heir = heirOf(observation, from);
-  if (!heir) return undefined;
-  const message = `transferring leadership from ${memberName(observation, outgoing)} to ${memberName(observation, heir)}`;
-  return act({ kind: "MoveLeader", from: names(outgoing), to: names(heir) }, reason, message, inFlight);
+  const transferee = chooseTransferee(observation, from);
+  if (!transferee) return undefined;
+  const message = `transferring leadership from ${memberName(observation, outgoing)} to ${memberName(observation, transferee)}`;
+  return act(
+    { kind: "MoveLeader", from: toMemberAtOrdinal(outgoing), to: toMemberAtOrdinal(transferee) },
+    reason,
+    message,
+    inFlight,
+  );
 }
 
 /** One that is up to date if there is one, so that it need not hand over again; the lowest ordinal, which leaves last. */
-function heirOf(observation: Quorate, from: HexId): Member | undefined {
+function chooseTransferee(observation: QuorateObservation, from: HexId): Member | undefined {
   const isOutdated = (member: Member): number => (podAt(observation, member.ordinal)?.upToDate === true ? 0 : 1);
   return healthyVoters(observation)
     .filter((voter) => voter.id !== from)
     .toSorted((a, b) => isOutdated(a) - isOutdated(b) || (a.ordinal ?? 0) - (b.ordinal ?? 0))[0];
 }
 
-function names({ id, ordinal }: Member): MemberAtOrdinal {
+function toMemberAtOrdinal({ id, ordinal }: Member): MemberAtOrdinal {
   return { memberId: id, ordinal };
 }

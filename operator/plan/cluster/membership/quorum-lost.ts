@@ -1,7 +1,7 @@
-import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
-import { complaint, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import { unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
@@ -20,7 +20,7 @@ const RESUMING_MS = 600_000;
 export function quorumLost(observation: Observation): Decision {
   return (
     growToMembers(observation) ??
-    restartOurs(observation) ??
+    restartRolloutTarget(observation) ??
     restartCrashing(observation) ??
     restartForLogin(observation) ??
     loginRequired(observation) ??
@@ -29,40 +29,40 @@ export function quorumLost(observation: Observation): Decision {
 }
 
 function growToMembers(observation: Observation): Decision | undefined {
-  const { statefulSet, cluster, latched } = observation;
+  const { statefulSet, cluster, recorded } = observation;
   const existing = existingReplicas(observation);
   if ((statefulSet?.replicas ?? 0) >= existing) return undefined;
-  const isAsleep = latched.operation === undefined || latched.operation.type === "Hibernate";
-  const inFlight = isAsleep ? operation(observation, "Resume", cluster.name) : latched.operation;
+  const isHibernated = recorded.operation === undefined || recorded.operation.type === "Hibernate";
+  const inFlight = isHibernated ? operationFor(observation, "Resume", cluster.name) : recorded.operation;
   const message = `scaling the StatefulSet to ${String(existing)} replicas, one for each existing member`;
   return act({ kind: "ScaleStatefulSet", replicas: existing }, "Resuming", message, inFlight);
 }
 
-function restartOurs(observation: Observation): Decision | undefined {
-  const inFlight = observation.latched.operation;
+function restartRolloutTarget(observation: Observation): Decision | undefined {
+  const inFlight = observation.recorded.operation;
   if (inFlight?.type !== "Rollout" || inFlight.phase !== "DeletePod") return undefined;
   const { target, podUid } = inFlight;
-  const ours = observation.pods.filter(({ name, uid, process }) => {
+  const targets = observation.pods.filter(({ name, uid, process }) => {
     return name === target && uid !== podUid && process.kind === "Unreachable";
   });
-  return restartOutdated(observation, inFlight, ours);
+  return restartOutdated(observation, inFlight, targets);
 }
 
 /**
  * Restarts an outdated pod whose container is not running. The operation in progress resumes when the quorum returns.
  */
 function restartCrashing(observation: Observation): Decision | undefined {
-  const inFlight = observation.latched.operation;
-  const crashing = observation.pods.filter(({ process, trouble }) => {
-    return process.kind === "Unreachable" && trouble !== undefined;
+  const inFlight = observation.recorded.operation;
+  const crashing = observation.pods.filter(({ process, problem }) => {
+    return process.kind === "Unreachable" && problem !== undefined;
   });
   const decision = restartOutdated(observation, undefined, crashing);
   return decision && inFlight ? { ...decision, operation: inFlight } : decision;
 }
 
 function waitForQuorum(observation: Observation): Decision {
-  const { nowMs, latched } = observation;
-  const inFlight = latched.operation;
+  const { nowMs, recorded } = observation;
+  const inFlight = recorded.operation;
   const isResuming = inFlight?.type === "Resume" && nowMs - inFlight.startedMs < RESUMING_MS;
   return wait(isResuming ? "Resuming" : "QuorumLost", describe(observation), RETRY_MS.process, inFlight);
 }
@@ -70,12 +70,13 @@ function waitForQuorum(observation: Observation): Decision {
 /** How many replicas give every member its pod. If the member list is unknown, the claims show which members exist. */
 function existingReplicas({ members = [], claims, cluster }: Observation): number {
   // During an adoption, the former EtcdCluster's claims may hold members too, and some of those claims may be gone.
-  const isGathering = cluster.adopt !== undefined;
-  const isMembers = ({ isOurs, formerUid }: Claim): boolean => isOurs || (isGathering && formerUid === cluster.adopt);
-  const kept = claims.filter((claim) => isMembers(claim) && !claim.terminating);
-  const ordinals = [...members, ...kept].flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal]));
-  if (ordinals.length === 0) return cluster.wanted;
-  return Math.max(isGathering ? cluster.wanted : 0, ...ordinals.map((ordinal) => ordinal + 1));
+  const isAdopting = cluster.adopt !== undefined;
+  const isMemberClaim = ({ isOwned, formerUid }: Claim): boolean =>
+    isOwned || (isAdopting && formerUid === cluster.adopt);
+  const memberClaims = claims.filter((claim) => isMemberClaim(claim) && !claim.terminating);
+  const ordinals = [...members, ...memberClaims].flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal]));
+  if (ordinals.length === 0) return cluster.desired;
+  return Math.max(isAdopting ? cluster.desired : 0, ...ordinals.map((ordinal) => ordinal + 1));
 }
 
 function describe(observation: Observation): string {
@@ -84,21 +85,23 @@ function describe(observation: Observation): string {
     size === 0
       ? "the operator cannot reach a member that has a quorum"
       : `${String(healthyVoters(observation).length)} of ${String(size)} voters are healthy, ${String(majority(size))} are needed`;
-  const silent =
+  const unhealthy =
     size === 0
       ? [
           ...observation.pods.filter((pod) => !pod.ready),
           ...ordinalsWithoutPod(observation).map((ordinal) => ({ ordinal })),
         ]
       : voters(observation).filter((voter) => !isHealthy(observation, voter));
-  const complaints = silent.flatMap(({ ordinal }) => {
-    return ordinal === undefined ? [] : [complaint(observation, ordinal) + adviceOn(podAt(observation, ordinal))];
+  const problems = unhealthy.flatMap(({ ordinal }) => {
+    return ordinal === undefined
+      ? []
+      : [unhealthyPodMessage(observation, ordinal) + restartAdvice(podAt(observation, ordinal))];
   });
-  return [`${count}; no member or PVC is removed until the quorum returns`, ...complaints].join("; ");
+  return [`${count}; no member or PVC is removed until the quorum returns`, ...problems].join("; ");
 }
 
 /** Suggests restarting an outdated pod. The quorum may depend on it, but only a person knows if a restart is safe. */
-function adviceOn(pod: Pod | undefined): string {
+function restartAdvice(pod: Pod | undefined): string {
   return pod === undefined || pod.upToDate || pod.ready
     ? ""
     : ` and is outdated (to restart it with the current pod template: kubectl delete pod ${pod.name})`;

@@ -1,13 +1,13 @@
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, complaint, dataOf } from "../member-pod.ts";
+import { claimAt, unhealthyPodMessage, volumeMemberId } from "../member-pod.ts";
 import type { Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
-import type { Quorate } from "../quorum.ts";
+import type { QuorateObservation } from "../quorum.ts";
 
 /** Whether the volume is that of a member that is none any more: such data never come back into the cluster. */
-export function holdsRemovedData({ members }: Quorate, pod: Pod): boolean {
-  const id = dataOf(pod);
+export function holdsRemovedData({ members }: QuorateObservation, pod: Pod): boolean {
+  const id = volumeMemberId(pod);
   return id !== undefined && !members.some((member) => member.id === id);
 }
 
@@ -15,9 +15,9 @@ export function holdsRemovedData({ members }: Quorate, pod: Pod): boolean {
  * Gives a pod a new volume by deleting its claim and then the pod. The claim goes first because that cannot be undone:
  * it disappears with the pod, and the StatefulSet re-creates both.
  */
-export function recycle(observation: Quorate, pod: Pod, inFlight: Operation): Decision {
+export function recycle(observation: QuorateObservation, pod: Pod, inFlight: Operation): Decision {
   const claim = claimAt(observation, pod.ordinal);
-  if (claim && !claim.isOurs) {
+  if (claim && !claim.isOwned) {
     const message = `the PVC of ${pod.name} does not belong to this cluster: the operator leaves it unchanged`;
     return wait("ForeignVolume", message, RETRY_MS.person, inFlight);
   }
@@ -28,6 +28,6 @@ export function recycle(observation: Quorate, pod: Pod, inFlight: Operation): De
   if (claim && !claim.terminating) {
     return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, reason, message, inFlight);
   }
-  if (pod.terminating) return wait(reason, complaint(observation, pod.ordinal), RETRY_MS.pod, inFlight);
+  if (pod.terminating) return wait(reason, unhealthyPodMessage(observation, pod.ordinal), RETRY_MS.pod, inFlight);
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, reason, message, inFlight);
 }

@@ -8,17 +8,20 @@ const bytesOf = (size: string | undefined): number => quantityValue(size ?? 0) ?
 
 /** Computes `status.autoGrowSize`, from which the claims and then the quota follow. Undefined if `autoGrow` was never set. */
 export function autoGrowSize(observation: Observation): string | undefined {
-  const { cluster, latched } = observation;
-  const smallest = smallestOf(observation.claims, grantedRequest);
-  const isUsed = cluster.autoGrowLimit !== undefined || latched.autoGrowSize !== undefined;
-  if (!isUsed || smallest === undefined) return latched.autoGrowSize;
-  const current = largest([smallest, keptSize(observation)]);
+  const { cluster, recorded } = observation;
+  const smallest = smallestClaimSize(observation.claims, grantedRequest);
+  const isUsed = cluster.autoGrowLimit !== undefined || recorded.autoGrowSize !== undefined;
+  if (!isUsed || smallest === undefined) return recorded.autoGrowSize;
+  const current = largest([smallest, retainedSize(observation)]);
   return cluster.paused ? current : largest([current, nextSize(observation, bytesOf(current))]);
 }
 
 /** The smallest of a size among the cluster's own claims. */
-export function smallestOf(claims: readonly Claim[], sizeOf: (claim: Claim) => string | undefined): string | undefined {
-  const sizes = claims.flatMap((claim) => (claim.isOurs && !claim.terminating ? (sizeOf(claim) ?? []) : []));
+export function smallestClaimSize(
+  claims: readonly Claim[],
+  sizeOf: (claim: Claim) => string | undefined,
+): string | undefined {
+  const sizes = claims.flatMap((claim) => (claim.isOwned && !claim.terminating ? (sizeOf(claim) ?? []) : []));
   return sizes.toSorted((a, b) => bytesOf(a) - bytesOf(b))[0];
 }
 
@@ -35,9 +38,9 @@ export function canStillGrow(observation: Observation): boolean {
 
 /** The text of the event for a growth, or undefined if this status does not start one. */
 export function growthNote(observation: Observation, size: string | undefined): string | undefined {
-  const { claims, latched } = observation;
-  const requested = smallestOf(claims, (claim) => claim.size);
-  if (bytesOf(size) <= bytesOf(largest([requested, latched.autoGrowSize]))) return undefined;
+  const { claims, recorded } = observation;
+  const requested = smallestClaimSize(claims, (claim) => claim.size);
+  if (bytesOf(size) <= bytesOf(largest([requested, recorded.autoGrowSize]))) return undefined;
   const needsMemory = sizedVoters(observation).some(
     ({ space }) => space !== undefined && space.indexBytes * GROWTH_FACTOR >= space.indexLimitBytes,
   );
@@ -46,8 +49,8 @@ export function growthNote(observation: Observation, size: string | undefined): 
 }
 
 /** Lowering or removing the limit takes back a growth, down to the size that the members' quota needs. */
-function keptSize(observation: Observation): string | undefined {
-  const { autoGrowSize: before } = observation.latched;
+function retainedSize(observation: Observation): string | undefined {
+  const { autoGrowSize: before } = observation.recorded;
   const { autoGrowLimit: limit } = observation.cluster;
   const quotas = sizedVoters(observation).map(({ dbSizeQuota }) => dbSizeQuota);
   if (quotas.length === 0) return before;
@@ -68,5 +71,5 @@ function nextSize(observation: Observation, currentBytes: number): string | unde
 }
 
 function largest(sizes: readonly (string | undefined)[]): string | undefined {
-  return sizes.reduce((most, size) => (bytesOf(size) > bytesOf(most) ? size : most), undefined);
+  return sizes.reduce((maximum, size) => (bytesOf(size) > bytesOf(maximum) ? size : maximum), undefined);
 }

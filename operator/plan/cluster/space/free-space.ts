@@ -1,5 +1,5 @@
 import type { Decision } from "../decision.ts";
-import type { Quorate } from "../quorum.ts";
+import type { QuorateObservation } from "../quorum.ts";
 import { hasNoSpaceAlarm, LOW_SPACE_SHARE, shareInUse, sizedVoters, type SizedVoter } from "./member-space.ts";
 
 /** A routine defragmentation must free this share of the database. */
@@ -11,22 +11,22 @@ const DISARM_SHARE = 0.9;
  * Defragments one member at a time, and then disarms NOSPACE. It never compacts, and never disarms another alarm.
  * The members serve throughout, so the status keeps the reason and the message of `rest`.
  */
-export function freeSpace(observation: Quorate, rest: Decision): Decision {
+export function freeSpace(observation: QuorateObservation, decision: Decision): Decision {
   const members = sizedVoters(observation);
   // An older member reports neither a running defragmentation nor the cause of its alarm.
   const isBusyOrUnknown = members.some(({ space }) => space?.isDefragmenting !== false);
-  if (observation.cluster.defragment !== "Automatic" || isBusyOrUnknown) return rest;
+  if (observation.cluster.defragment !== "Automatic" || isBusyOrUnknown) return decision;
   const isBlocked = members.some(hasNoSpaceAlarm);
   // A change that waits may do so for ever, and must not keep writes blocked.
-  if (rest.step.kind !== "None" && !(isBlocked && rest.step.kind === "Wait")) return rest;
+  if (decision.step.kind !== "None" && !(isBlocked && decision.step.kind === "Wait")) return decision;
 
   const due = members.filter((member) => member.healthy && isWorthDefragmenting(member, isBlocked));
   const next = due.find(({ isLeader }) => !isLeader) ?? due[0];
-  if (next) return { ...rest, step: { kind: "Defragment", pod: next.pod.name, ordinal: next.pod.ordinal } };
+  if (next) return { ...decision, step: { kind: "Defragment", pod: next.pod.name, ordinal: next.pod.ordinal } };
 
-  const hasRoom = members.every((member) => member.dbSize < DISARM_SHARE * member.dbSizeQuota);
+  const hasFreeSpace = members.every((member) => member.dbSize < DISARM_SHARE * member.dbSizeQuota);
   const isMemoryFull = members.some(({ space }) => space?.isMemoryFull === true);
-  return isBlocked && hasRoom && !isMemoryFull ? { ...rest, step: { kind: "DisarmNoSpace" } } : rest;
+  return isBlocked && hasFreeSpace && !isMemoryFull ? { ...decision, step: { kind: "DisarmNoSpace" } } : decision;
 }
 
 function isWorthDefragmenting(member: SizedVoter, isBlocked: boolean): boolean {

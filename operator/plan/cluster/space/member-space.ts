@@ -13,12 +13,12 @@ export interface SizedVoter extends RunningMember {
 }
 
 /** The cluster's voters that have reported their sizes, by ordinal. */
-export function sizedVoters({ pods, latched }: Observation): readonly SizedVoter[] {
+export function sizedVoters({ pods, recorded }: Observation): readonly SizedVoter[] {
   return pods
     .toSorted((a, b) => a.ordinal - b.ordinal)
     .flatMap((pod) => {
       const { process } = pod;
-      if (process.kind !== "Running" || process.isLearner || process.clusterId !== latched.clusterId) return [];
+      if (process.kind !== "Running" || process.isLearner || process.clusterId !== recorded.clusterId) return [];
       const { dbSizeQuota = 0 } = process;
       return dbSizeQuota > 0 ? [{ ...process, dbSizeQuota, pod }] : [];
     });

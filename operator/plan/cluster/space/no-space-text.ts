@@ -2,16 +2,16 @@ import type { MemberSpace } from "../../../types/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
 /** Names the cause of a NOSPACE alarm that the pod `full` reports, and the remedy. */
-export function noSpaceText({ cluster, pods }: Observation, full: Pod): string {
-  const short = pods.find((pod) => spaceOf(pod)?.isMemoryFull === true);
-  if (short)
-    return `the key index of ${short.name} has reached its memory limit: increase spec.resources.limits.memory, or delete keys and compact, then run etcdctl alarm disarm`;
+export function noSpaceText({ cluster, pods }: Observation, alarmedPod: Pod): string {
+  const outOfMemory = pods.find((pod) => spaceOf(pod)?.isMemoryFull === true);
+  if (outOfMemory)
+    return `the key index of ${outOfMemory.name} has reached its memory limit: increase spec.resources.limits.memory, or delete keys and compact, then run etcdctl alarm disarm`;
   const failed = pods.find((pod) => spaceOf(pod)?.hasDefragmentationFailed === true);
   if (failed)
     return `the database has reached its quota, and the defragmentation of ${failed.name} failed: check its log and its free disk space`;
-  if (cluster.defragment === "Automatic" && spaceOf(full))
+  if (cluster.defragment === "Automatic" && spaceOf(alarmedPod))
     return "the database has reached its quota: delete keys and compact, or increase the quota, until the data is below 90% of it; the operator then defragments the members and disarms the alarm";
-  return `${full.name} has reached spec.server.quotaBackendBytes or the memory limit of its key index: compact and defragment, or increase the quota or the memory, then run etcdctl alarm disarm`;
+  return `${alarmedPod.name} has reached spec.server.quotaBackendBytes or the memory limit of its key index: compact and defragment, or increase the quota or the memory, then run etcdctl alarm disarm`;
 }
 
 function spaceOf({ process }: Pod): MemberSpace | undefined {

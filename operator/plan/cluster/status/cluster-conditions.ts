@@ -2,8 +2,14 @@ import type { ClusterReason } from "../../../types/condition-reason.ts";
 import type { ConditionUpdate } from "../../../types/condition.ts";
 import type { ClusterConditionType } from "../../../types/etcd-cluster.ts";
 import type { Decision } from "../decision.ts";
-import { loginRequired, servingBehindLogin } from "../login-required.ts";
-import { complaint, isHealthy, leaderOf, memberComplaint, ordinalsWithoutPod } from "../member-pod.ts";
+import { loginRequired, healthyPodsRequiringLogin } from "../login-required.ts";
+import {
+  unhealthyPodMessage,
+  isHealthy,
+  currentLeader,
+  unhealthyMemberMessage,
+  ordinalsWithoutPod,
+} from "../member-pod.ts";
 import type { Observation, Process } from "../observation.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
@@ -15,9 +21,9 @@ import { failingPods } from "./failing-pods.ts";
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
 /** Nothing is left to do. */
-const AT_REST: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated", "TakeOverHolding"]);
+const IDLE_REASONS: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated", "TakeOverHolding"]);
 /** What stands still until a person, or fate, does something about it. */
-export const STALLED: ReadonlySet<ClusterReason> = new Set([
+export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
   "TlsNeeded",
   "QuorumLost",
@@ -38,7 +44,7 @@ export const STALLED: ReadonlySet<ClusterReason> = new Set([
   "LearnerStuck",
 ]);
 /** What is wrong with a cluster although its voters may all be well. */
-export const WRONG: ReadonlySet<ClusterReason> = new Set([
+export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "BootstrapInterrupted",
   "AdoptionBlocked",
   "TakeOverBlocked",
@@ -72,10 +78,10 @@ export function clusterConditions(observation: Observation, decision: Decision):
 function ready(observation: Observation, decision: Decision): Update {
   const type = "Ready";
   const { reason } = decision;
-  const isSettled = (AT_REST.has(reason) && !refused(observation, reason)) || reason === "Paused";
+  const isSettled = (IDLE_REASONS.has(reason) && !refusalSummary(observation, reason)) || reason === "Paused";
   if (!isSettled) return { ...progressing(observation, decision), type, status: "False" };
   const serving = available(observation);
-  return isAsleep(observation) ? { ...serving, type, status: "True" } : { ...serving, type };
+  return isHibernated(observation) ? { ...serving, type, status: "True" } : { ...serving, type };
 }
 
 function available(observation: Observation): Update {
@@ -83,8 +89,8 @@ function available(observation: Observation): Update {
   const readers = observation.pods.filter(
     ({ process }) => "healthy" in process && process.healthy && !isLearner(process),
   );
-  if (isAsleep(observation)) return { type, status: "False", reason: "Hibernated", message: ASLEEP };
-  if (observation.latched.clusterId === undefined && readers.length === 0)
+  if (isHibernated(observation)) return { type, status: "False", reason: "Hibernated", message: HIBERNATED_MESSAGE };
+  if (observation.recorded.clusterId === undefined && readers.length === 0)
     return { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" };
   const full = readers.find(({ process }) => process.kind === "Running" && hasNoSpaceAlarm(process));
   if (full) {
@@ -96,7 +102,7 @@ function available(observation: Observation): Update {
   }
   const quorum = quorumHealthy(observation);
   if (quorum.status === "False") return { ...quorum, type };
-  const reason = leaderOf(observation) ? "MemberUnhealthy" : "NoLeader";
+  const reason = currentLeader(observation) ? "MemberUnhealthy" : "NoLeader";
   return { type, status: "False", reason, message: "no member serves linearizable reads" };
 }
 
@@ -106,41 +112,41 @@ function isLearner(process: Process): boolean {
 
 /** What is refused comes first: the rest may go on, and still the cluster does not become what the spec says. */
 function progressing(observation: Observation, { step, reason, message }: Decision): Update {
-  const refusal = refused(observation, reason);
+  const refusal = refusalSummary(observation, reason);
   if (refusal) {
-    const isTold = step.kind === "None" || reason === "ObjectRefused";
-    const told = isTold ? refusal.message : `${refusal.message}; meanwhile: ${message}`;
-    return { type: "Progressing", status: "False", reason: refusal.reason, message: told };
+    const isOnlyMessage = step.kind === "None" || reason === "ObjectRefused";
+    const fullMessage = isOnlyMessage ? refusal.message : `${refusal.message}; meanwhile: ${message}`;
+    return { type: "Progressing", status: "False", reason: refusal.reason, message: fullMessage };
   }
   // An object that is applied on the way says nothing about the course that the cluster is on.
   const isWaiting = ["Wait", "ApplyObject", "Defragment", "DisarmNoSpace"].includes(step.kind);
   const isIdle = step.kind === "None" && reason !== "ExpandingVolumes";
-  const isAtRest = isIdle || AT_REST.has(reason) || (STALLED.has(reason) && isWaiting) || reason === "MemberUnhealthy";
+  const isAtRest =
+    isIdle || IDLE_REASONS.has(reason) || (STALLED_REASONS.has(reason) && isWaiting) || reason === "MemberUnhealthy";
   return { type: "Progressing", status: isAtRest ? "False" : "True", reason, message };
 }
 
 function degraded(observation: Observation, { reason, message }: Decision): Update {
   const type = "Degraded";
-  const sick = voters(observation).filter((voter) => !isHealthy(observation, voter));
-  const isAwake = !isAsleep(observation) && observation.latched.clusterId !== undefined;
-  if (WRONG.has(reason)) return { type, status: "True", reason, message };
+  const unhealthy = voters(observation).filter((voter) => !isHealthy(observation, voter));
+  const isActive = !isHibernated(observation) && observation.recorded.clusterId !== undefined;
+  if (DEGRADED_REASONS.has(reason)) return { type, status: "True", reason, message };
   const quorum = quorumHealthy(observation);
-  if (isAwake && quorum.status === "False") return { ...quorum, type, status: "True" };
-  const closed = hasQuorum(observation) ? undefined : loginRequired(observation);
-  if (closed) return { type, status: "True", reason: closed.reason, message: closed.message };
-  const complaints = new Set([
-    ...(isAwake ? sick : []).map((voter) => memberComplaint(observation, voter)),
-    ...failingPods(observation).map((ordinal) => complaint(observation, ordinal)),
+  if (isActive && quorum.status === "False") return { ...quorum, type, status: "True" };
+  const lockedOut = hasQuorum(observation) ? undefined : loginRequired(observation);
+  if (lockedOut) return { type, status: "True", reason: lockedOut.reason, message: lockedOut.message };
+  const problems = new Set([
+    ...(isActive ? unhealthy : []).map((voter) => unhealthyMemberMessage(observation, voter)),
+    ...failingPods(observation).map((ordinal) => unhealthyPodMessage(observation, ordinal)),
   ]);
-  if (complaints.size > 0)
-    return { type, status: "True", reason: "MemberUnhealthy", message: [...complaints].join("; ") };
-  const refusal = refused(observation, reason);
+  if (problems.size > 0) return { type, status: "True", reason: "MemberUnhealthy", message: [...problems].join("; ") };
+  const refusal = refusalSummary(observation, reason);
   if (refusal) return { type, status: "True", ...refusal };
-  const healthy = isAwake ? "all members are healthy" : "no pod reports a failure";
+  const healthy = isActive ? "all members are healthy" : "no pod reports a failure";
   return { type, status: "False", reason: "AllMembersHealthy", message: healthy };
 }
 
-function refused(
+function refusalSummary(
   observation: Observation,
   reason: ClusterReason,
 ): { readonly reason: ClusterReason; readonly message: string } | undefined {
@@ -152,15 +158,15 @@ function refused(
 
 function quorumHealthy(observation: Observation): Update {
   const type = "QuorumHealthy";
-  if (isAsleep(observation)) return { type, status: "False", reason: "Hibernated", message: ASLEEP };
+  if (isHibernated(observation)) return { type, status: "False", reason: "Hibernated", message: HIBERNATED_MESSAGE };
   if (hasQuorum(observation))
     return { type, status: "True", reason: "QuorumHealthy", message: quorumText(observation) };
-  const serving = servingBehindLogin(observation);
+  const serving = healthyPodsRequiringLogin(observation);
   if (serving.length > 0) {
     const message = `a quorum confirms reads through ${serving.join(", ")}`;
     return { type, status: "True", reason: "QuorumHealthy", message };
   }
-  return observation.latched.clusterId === undefined
+  return observation.recorded.clusterId === undefined
     ? { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" }
     : { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
 }
@@ -168,20 +174,22 @@ function quorumHealthy(observation: Observation): Update {
 function quorumText(observation: Observation): string {
   const all = voters(observation);
   if (all.length > 0) return `${String(healthyVoters(observation).length)} of ${String(all.length)} voters are healthy`;
-  const silent = observation.pods.filter(({ process }) => process.kind !== "Running").map(({ ordinal }) => ordinal);
-  const complaints = [...silent, ...ordinalsWithoutPod(observation)].map((ordinal) => complaint(observation, ordinal));
-  return ["the operator cannot reach a member that has a quorum", ...complaints].join("; ");
+  const notRunning = observation.pods.filter(({ process }) => process.kind !== "Running").map(({ ordinal }) => ordinal);
+  const problems = [...notRunning, ...ordinalsWithoutPod(observation)].map((ordinal) =>
+    unhealthyPodMessage(observation, ordinal),
+  );
+  return ["the operator cannot reach a member that has a quorum", ...problems].join("; ");
 }
 
-const ASLEEP = "spec.replicas is 0: no pods are running, and the data is kept";
+const HIBERNATED_MESSAGE = "spec.replicas is 0: no pods are running, and the data is kept";
 
-function isAsleep({ cluster, pods }: Observation): boolean {
-  return cluster.wanted === 0 && pods.length === 0;
+function isHibernated({ cluster, pods }: Observation): boolean {
+  return cluster.desired === 0 && pods.length === 0;
 }
 
 function hibernated(observation: Observation): Update {
   const type = "Hibernated";
-  if (isAsleep(observation)) return { type, status: "True", reason: "Hibernated", message: ASLEEP };
+  if (isHibernated(observation)) return { type, status: "True", reason: "Hibernated", message: HIBERNATED_MESSAGE };
   return { type, status: "False", reason: "Running", message: "spec.replicas is not 0, or pods are still running" };
 }
 

@@ -26,7 +26,7 @@ export function clusterEvents(
   now: EtcdClusterStatus,
 ): readonly ClusterEvent[] {
   const action = decision.step.kind;
-  const told = [
+  const events = [
     ...sizeEvents(observation, before),
     // Without a member list nobody knows who has come or gone.
     ...(observation.members ? memberEvents(before, now.members ?? []) : []),
@@ -35,43 +35,43 @@ export function clusterEvents(
     ...growthEvents(observation, now),
     ...decisionEvents(observation, decision, before, now),
   ];
-  return told.map(([reason, note]) => ({ reason, action, note }));
+  return events.map(([reason, note]) => ({ reason, action, note }));
 }
 
-type Told = readonly [reason: EventReason, note: string];
+type EventEntry = readonly [reason: EventReason, note: string];
 
-function sizeEvents({ cluster, takeOver }: Observation, before: EtcdClusterStatus): readonly Told[] {
-  const { wanted, generation } = cluster;
-  const warning = evenSizeWarning(wanted);
+function sizeEvents({ cluster, takeOver }: Observation, before: EtcdClusterStatus): readonly EventEntry[] {
+  const { desired, generation } = cluster;
+  const warning = evenSizeWarning(desired);
   if (takeOver || warning === undefined || before.observedGeneration === generation) return [];
   const note = `${warning}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
 }
 
-function tlsEvents(before: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly Told[] {
+function tlsEvents(before: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly EventEntry[] {
   return tls?.notice === undefined || tls.notice === before.tls?.notice ? [] : [["TlsChanged", tls.notice]];
 }
 
-function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterStatus): readonly Told[] {
+function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterStatus): readonly EventEntry[] {
   const note = growthNote(observation, autoGrowSize);
   return note === undefined ? [] : [["VolumesGrowing", note]];
 }
 
-function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): readonly Told[] {
+function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): readonly EventEntry[] {
   const { members: before = [], operation } = status;
-  const joined = now.flatMap((row): readonly Told[] => {
+  const joined = now.flatMap((row): readonly EventEntry[] => {
     const earlier = before.find(({ name }) => name === row.name);
-    if (!votes(row) || !isNewVoter(status, row, earlier)) return [];
-    const votesNow = `${row.name}: member ${row.id ?? ""} became a voter`;
-    if (earlier?.id !== undefined && earlier.id !== row.id && votes(earlier))
-      return [["MemberReplaced", `${votesNow}, replacing ${earlier.id}`]];
+    if (!isVoter(row) || !isNewVoter(status, row, earlier)) return [];
+    const promotionNote = `${row.name}: member ${row.id ?? ""} became a voter`;
+    if (earlier?.id !== undefined && earlier.id !== row.id && isVoter(earlier))
+      return [["MemberReplaced", `${promotionNote}, replacing ${earlier.id}`]];
     // While the successor learns, the table shows it already, and no longer whom it replaces.
     const isSuccessor = operation?.type === "Replace" && operation.target === row.name;
     return isSuccessor
-      ? [["MemberReplaced", `${votesNow}, replacing the member that lost its disk`]]
-      : [["MemberAdded", votesNow]];
+      ? [["MemberReplaced", `${promotionNote}, replacing the member that lost its disk`]]
+      : [["MemberAdded", promotionNote]];
   });
-  const left = before.flatMap((row): readonly Told[] => {
+  const left = before.flatMap((row): readonly EventEntry[] => {
     if (row.id === undefined || now.some(({ id }) => id === row.id)) return [];
     // Without a quorum, a row may show the ID on the volume of a member that was removed long ago.
     if (row.role === undefined && (operation?.phase !== "RemoveMember" || operation.target !== row.name)) return [];
@@ -87,13 +87,13 @@ function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): 
  */
 function isNewVoter(before: EtcdClusterStatus, { id }: MemberStatus, earlier: MemberStatus | undefined): boolean {
   const { operation, seed, voters, members = [] } = before;
-  if (earlier?.role !== undefined) return earlier.id !== id || !votes(earlier);
+  if (earlier?.role !== undefined) return earlier.id !== id || !isVoter(earlier);
   const hadMemberList = members.some(({ role }) => role !== undefined);
   const isPromoted = operation?.memberID === id && ["Promote", "FinishReplace"].includes(operation?.phase ?? "");
   return hadMemberList || isPromoted || (seed !== undefined && voters === undefined);
 }
 
-function votes({ id, role }: MemberStatus): boolean {
+function isVoter({ id, role }: MemberStatus): boolean {
   return id !== undefined && role !== undefined && role !== "Learner";
 }
 
@@ -104,21 +104,21 @@ const CONDITION_EVENTS = [
   ["Paused", "Paused", "Unpaused"],
 ] as const;
 
-function conditionEvents(before: EtcdClusterStatus, now: EtcdClusterStatus): readonly Told[] {
-  return CONDITION_EVENTS.flatMap(([type, whenTrue, whenFalse]): readonly Told[] => {
-    const then = before.conditions?.find((condition) => condition.type === type);
-    const found = now.conditions?.find((condition) => condition.type === type);
-    if (!found || found.status === then?.status) return [];
-    if (found.status === "True") {
+function conditionEvents(before: EtcdClusterStatus, now: EtcdClusterStatus): readonly EventEntry[] {
+  return CONDITION_EVENTS.flatMap(([type, whenTrue, whenFalse]): readonly EventEntry[] => {
+    const previous = before.conditions?.find((condition) => condition.type === type);
+    const current = now.conditions?.find((condition) => condition.type === type);
+    if (!current || current.status === previous?.status) return [];
+    if (current.status === "True") {
       // A quorum that was never there was not lost before.
-      return type === "QuorumHealthy" && then?.reason !== "QuorumLost" ? [] : [[whenTrue, found.message]];
+      return type === "QuorumHealthy" && previous?.reason !== "QuorumLost" ? [] : [[whenTrue, current.message]];
     }
-    if (!then || (type === "QuorumHealthy" && found.reason !== "QuorumLost")) return [];
-    return [[whenFalse, found.message]];
+    if (!previous || (type === "QuorumHealthy" && current.reason !== "QuorumLost")) return [];
+    return [[whenFalse, current.message]];
   });
 }
 
-const BEGINNINGS: Readonly<Partial<Record<string, EventReason>>> = {
+const START_EVENTS: Readonly<Partial<Record<string, EventReason>>> = {
   ScaleUp: "ScalingUp",
   ScaleDown: "ScalingDown",
   Renew: "RenewalStarted",
@@ -127,7 +127,7 @@ const BEGINNINGS: Readonly<Partial<Record<string, EventReason>>> = {
 };
 
 /** Told once each time that they become the reason. */
-const TROUBLES = [
+const PROBLEM_REASONS = [
   "LoginRequired",
   "BootstrapInterrupted",
   "AdoptionBlocked",
@@ -153,20 +153,22 @@ function decisionEvents(
   { reason, message, operation }: Decision,
   before: EtcdClusterStatus,
   now: EtcdClusterStatus,
-): readonly Told[] {
-  const told: Told[] = [];
-  const beginning = operation && before.operation?.type !== operation.type ? BEGINNINGS[operation.type] : undefined;
-  if (beginning) told.push([beginning, message]);
-  const trouble = TROUBLES.find((each) => each === reason);
-  if (trouble && isNewReason(trouble, before, now)) told.push([trouble, message]);
+): readonly EventEntry[] {
+  const events: EventEntry[] = [];
+  const startEvent = operation && before.operation?.type !== operation.type ? START_EVENTS[operation.type] : undefined;
+  if (startEvent) events.push([startEvent, message]);
+  const problem = PROBLEM_REASONS.find((candidate) => candidate === reason);
+  if (problem && isNewReason(problem, before, now)) events.push([problem, message]);
   const isRolledOut = AFTER_ROLLOUT.includes(reason) && pods.every(({ upToDate }) => upToDate);
   if (before.operation?.type === "Rollout" && operation === undefined && isRolledOut)
-    told.push(["RolloutCompleted", "all pods run the current pod template"]);
-  return told;
+    events.push(["RolloutCompleted", "all pods run the current pod template"]);
+  return events;
 }
 
 /** While something is refused, that is what `Progressing` tells, and `Degraded` has the trouble. */
 function isNewReason(reason: EventReason, before: EtcdClusterStatus, now: EtcdClusterStatus): boolean {
-  const told = ["Progressing", "Degraded"].find((type) => findCondition(now.conditions, type)?.reason === reason);
-  return told !== undefined && findCondition(before.conditions, told)?.reason !== reason;
+  const conditionType = ["Progressing", "Degraded"].find(
+    (type) => findCondition(now.conditions, type)?.reason === reason,
+  );
+  return conditionType !== undefined && findCondition(before.conditions, conditionType)?.reason !== reason;
 }

@@ -2,18 +2,18 @@ import type { ClusterReason } from "../../../types/condition-reason.ts";
 import { setCondition, timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/etcd-cluster-status.ts";
-import { clientUrl, hostUrl, memberSelector, podName, selectorText } from "../../../types/names.ts";
+import { clientUrl, hostUrl, memberSelector, podName, formatLabelSelector } from "../../../types/names.ts";
 import { RUNBOOKS } from "../../../types/runbook.ts";
-import { clipped } from "../../backup/status-message.ts";
+import { truncateMessage } from "../../backup/status-message.ts";
 import type { BackupReadiness } from "../../backup/backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";
 import type { Decision } from "../decision.ts";
-import { leaderOf } from "../member-pod.ts";
-import { memberTable, withOldNumbers } from "./member-table.ts";
+import { currentLeader } from "../member-pod.ts";
+import { memberTable, withPreviousStats } from "./member-table.ts";
 import type { ObservedTls, Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { voters } from "../quorum.ts";
-import { autoGrowSize, smallestOf } from "../space/auto-grow.ts";
+import { autoGrowSize, smallestClaimSize } from "../space/auto-grow.ts";
 import { spaceCondition } from "../space/space-condition.ts";
 import { quorumLostAt } from "../lifecycle/recovery-possible.ts";
 
@@ -35,26 +35,26 @@ export function clusterStatus(
   cluster: EtcdCluster,
   { refreshesNumbers, backups }: StatusOptions,
 ): EtcdClusterStatus {
-  const { pods, members, cluster: wanted } = observation;
+  const { pods, members, cluster: desired } = observation;
   const { status: before = {}, metadata } = cluster;
-  const { operation: _before, quorumLostAt: _lost, volumeSize: _size, auth: authBefore, ...kept } = before;
-  const isAuthOn = wanted.auth && (wanted.auth.isOn ?? authBefore?.enabled);
-  const leader = leaderOf(observation);
+  const { operation: _before, quorumLostAt: _lost, volumeSize: _size, auth: authBefore, ...preserved } = before;
+  const isAuthOn = desired.auth && (desired.auth.isOn ?? authBefore?.enabled);
+  const leader = currentLeader(observation);
   const fresh = memberTable(observation, before.members);
-  const table = refreshesNumbers ? fresh : withOldNumbers(fresh, before.members);
-  const versions = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
-  const [version] = ascending(versions.map((each) => each.version).filter((each) => each !== ""));
-  const [etcdVersion] = ascending(versions.map((each) => each.etcdVersion));
-  const storageVersion = ascending(versions.flatMap((each) => each.storageVersion ?? [])).at(-1);
-  const volumeSize = smallestOf(observation.claims, ({ capacity }) => capacity);
+  const table = refreshesNumbers ? fresh : withPreviousStats(fresh, before.members);
+  const runningMembers = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
+  const [version] = ascending(runningMembers.map((item) => item.version).filter((item) => item !== ""));
+  const [etcdVersion] = ascending(runningMembers.map((member) => member.etcdVersion));
+  const storageVersion = ascending(runningMembers.flatMap((member) => member.storageVersion ?? [])).at(-1);
+  const volumeSize = smallestClaimSize(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
   const lostAt = quorumLostAt(observation, decision);
   return {
-    ...kept,
-    observedGeneration: wanted.generation,
+    ...preserved,
+    observedGeneration: desired.generation,
     replicas: pods.length,
     readyReplicas: pods.filter(({ ready }) => ready).length,
-    selector: selectorText(memberSelector(metadata.name)),
+    selector: formatLabelSelector(memberSelector(metadata.name)),
     // Without a quorum the member list is unknown, so the previous values stay.
     ...(members && {
       voters: voters(observation).length,
@@ -68,21 +68,21 @@ export function clusterStatus(
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
-    ...(wanted.defragment && { maintenance: { defragment: wanted.defragment } }),
+    ...(desired.defragment && { maintenance: { defragment: desired.defragment } }),
     ...(version !== undefined && { version }),
     ...(etcdVersion !== undefined && { etcdVersion }),
     ...(storageVersion !== undefined && { storageVersion }),
-    ...(wanted.isRestricted && { restricted: true }),
-    endpoints: endpointsOf(cluster, wanted),
+    ...(desired.isRestricted && { restricted: true }),
+    endpoints: endpointsStatus(cluster, desired),
     tls: {
-      ...writtenTls(wanted.tls),
-      ...plainClients(observation, refreshesNumbers ? undefined : before.tls?.plainConnections),
+      ...tlsStatus(desired.tls),
+      ...plaintextConnections(observation, refreshesNumbers ? undefined : before.tls?.plainConnections),
     },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
     members: table,
     ...highestRevision(before, table),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
-    ...(decision.operation && { operation: writtenOperation(decision.operation) }),
+    ...(decision.operation && { operation: operationStatus(decision.operation) }),
     conditions: [
       ...clusterConditions(observation, decision),
       backups.condition,
@@ -90,7 +90,7 @@ export function clusterStatus(
     ]
       .map(withRunbook)
       .reduce(
-        (conditions, update) => setCondition(conditions, update, wanted.generation, observation.nowMs),
+        (conditions, update) => setCondition(conditions, update, desired.generation, observation.nowMs),
         before.conditions ?? [],
       ),
   };
@@ -114,10 +114,13 @@ function highestRevision(
  */
 function withRunbook(update: ConditionUpdate & { readonly reason: ClusterReason }): ConditionUpdate {
   const page = RUNBOOKS[update.reason];
-  return { ...update, message: clipped(update.message) + (page === undefined ? "" : `; see docs/runbooks/${page}`) };
+  return {
+    ...update,
+    message: truncateMessage(update.message) + (page === undefined ? "" : `; see docs/runbooks/${page}`),
+  };
 }
 
-function endpointsOf(
+function endpointsStatus(
   { metadata }: EtcdCluster,
   { tls, outside = [] }: Observation["cluster"],
 ): NonNullable<EtcdClusterStatus["endpoints"]> {
@@ -130,13 +133,16 @@ function endpointsOf(
  * Counts the members' plaintext client connections while TLS is Optional. The previous count, `kept`, is reused if it
  * is positive, which saves a write. A previous zero is never reused, because it could hide a client.
  */
-function plainClients({ cluster, pods }: Observation, kept = 0): { readonly plainConnections?: number } {
+function plaintextConnections(
+  { cluster, pods }: Observation,
+  previousCount = 0,
+): { readonly plainConnections?: number } {
   const counts = pods.flatMap(({ process }) => (process.kind === "Running" ? (process.plainConnections ?? []) : []));
   if (cluster.tls.mode !== "Optional" || pods.length === 0 || counts.length < pods.length) return {};
-  return { plainConnections: kept > 0 ? kept : counts.reduce((sum, count) => sum + count, 0) };
+  return { plainConnections: previousCount > 0 ? previousCount : counts.reduce((sum, count) => sum + count, 0) };
 }
 
-function writtenTls({
+function tlsStatus({
   mode,
   renewalMs,
   expiryMs,
@@ -152,7 +158,7 @@ function writtenTls({
   };
 }
 
-function writtenOperation({ type, phase, target, memberId, podUid, startedMs, attempt }: Operation): ClusterOperation {
+function operationStatus({ type, phase, target, memberId, podUid, startedMs, attempt }: Operation): ClusterOperation {
   return {
     type,
     phase,
@@ -168,7 +174,7 @@ function writtenOperation({ type, phase, target, memberId, podUid, startedMs, at
 function ascending(versions: readonly string[]): readonly string[] {
   return versions.toSorted((a, b) => {
     const [left, right] = [a, b].map((version) => version.split(/[.-]/).map(Number));
-    const at = left?.findIndex((part, position) => part !== right?.[position]) ?? -1;
-    return at < 0 ? 0 : (left?.[at] ?? 0) - (right?.[at] ?? 0);
+    const index = left?.findIndex((part, position) => part !== right?.[position]) ?? -1;
+    return index < 0 ? 0 : (left?.[index] ?? 0) - (right?.[index] ?? 0);
   });
 }

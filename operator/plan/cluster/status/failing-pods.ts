@@ -6,7 +6,7 @@ const PLACEMENT_LIMIT_MS = 300_000;
 
 /** The ordinals whose pods cannot be created or cannot run, whether or not they have a member yet. */
 export function failingPods(observation: Observation): readonly number[] {
-  const refused = observation.statefulSet?.trouble === undefined ? [] : ordinalsWithoutPod(observation);
+  const refused = observation.statefulSet?.problem === undefined ? [] : ordinalsWithoutPod(observation);
   return [...observation.pods.filter((pod) => isFailing(observation, pod)).map(({ ordinal }) => ordinal), ...refused];
 }
 
@@ -15,5 +15,5 @@ function isFailing(observation: Observation, pod: Pod): boolean {
   if (pod.isUnscheduled === true || claimAt(observation, pod.ordinal)?.unbound)
     return observation.nowMs - pod.sinceMs >= PLACEMENT_LIMIT_MS;
   // Between two crashes the container runs, and the kubelet reports no trouble.
-  return pod.trouble !== undefined || pod.hasCrashed === true;
+  return pod.problem !== undefined || pod.hasCrashed === true;
 }

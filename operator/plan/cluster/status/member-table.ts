@@ -1,7 +1,14 @@
 import { timestamp } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/etcd-cluster-status.ts";
 import { podName } from "../../../types/names.ts";
-import { complaint, dataOf, isHealthy, leaderOf, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import {
+  unhealthyPodMessage,
+  volumeMemberId,
+  isHealthy,
+  currentLeader,
+  ordinalsWithoutPod,
+  podAt,
+} from "../member-pod.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 
 /**
@@ -12,7 +19,7 @@ export function memberTable(observation: Observation, previous: readonly MemberS
   const { pods, members = [], cluster } = observation;
   const ordinals = new Set([...pods, ...members].flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
   // Without a quorum there is no member list, and a member whose pod is gone would lose its row.
-  if (!observation.members && observation.latched.clusterId !== undefined)
+  if (!observation.members && observation.recorded.clusterId !== undefined)
     for (const ordinal of ordinalsWithoutPod(observation)) ordinals.add(ordinal);
   return [...ordinals]
     .toSorted((a, b) => a - b)
@@ -27,10 +34,10 @@ function row(observation: Observation, ordinal: number, name: string, before: Me
   const pod = podAt(observation, ordinal);
   const member = memberAt(observation, ordinal);
   const phase = phaseOf(pod);
-  const healthy = member ? isHealthy(observation, member) : servesBehindLogin(pod);
+  const healthy = member ? isHealthy(observation, member) : isHealthyButRequiresLogin(pod);
   const role = member && roleOf(observation, member);
   // Who the members are is not known without a quorum: what was known stays.
-  const id = member?.id ?? (observation.members ? undefined : (before?.id ?? (pod && dataOf(pod))));
+  const id = member?.id ?? (observation.members ? undefined : (before?.id ?? (pod && volumeMemberId(pod))));
   const lastTransitionTime = before?.phase === phase ? before.lastTransitionTime : timestamp(observation.nowMs);
   return {
     name,
@@ -40,7 +47,7 @@ function row(observation: Observation, ordinal: number, name: string, before: Me
     healthy,
     ...(!healthy && before && lastKnown(observation, before)),
     ...runningFields(pod),
-    ...(!healthy && { message: complaint(observation, ordinal) }),
+    ...(!healthy && { message: unhealthyPodMessage(observation, ordinal) }),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
   };
 }
@@ -55,11 +62,11 @@ function lastKnown({ members, nowMs }: Observation, before: MemberStatus): Parti
 }
 
 function memberAt({ members = [] }: Observation, ordinal: number): Member | undefined {
-  const there = members.filter((member) => member.ordinal === ordinal);
-  return there.find(({ isLearner }) => isLearner) ?? there[0];
+  const candidates = members.filter((member) => member.ordinal === ordinal);
+  return candidates.find(({ isLearner }) => isLearner) ?? candidates[0];
 }
 
-function servesBehindLogin(pod: Pod | undefined): boolean {
+function isHealthyButRequiresLogin(pod: Pod | undefined): boolean {
   return pod?.process.kind === "LoginRequired" && pod.process.healthy;
 }
 
@@ -79,7 +86,7 @@ function phaseOf(pod: Pod | undefined): MemberStatus["phase"] {
 
 function roleOf(observation: Observation, member: Member): NonNullable<MemberStatus["role"]> {
   if (member.isLearner) return "Learner";
-  return leaderOf(observation)?.id === member.id ? "Leader" : "Follower";
+  return currentLeader(observation)?.id === member.id ? "Leader" : "Follower";
 }
 
 function runningFields(pod: Pod | undefined): Partial<MemberStatus> {
@@ -105,16 +112,16 @@ function roundedUp(bytes: number): number {
 }
 
 /** The rows with the numbers of before where only those have moved: they grow all the time, and nobody is to be woken for it. */
-export function withOldNumbers(
+export function withPreviousStats(
   rows: readonly MemberStatus[],
   previous: readonly MemberStatus[] = [],
 ): readonly MemberStatus[] {
-  return rows.map((now) => {
-    const before = previous.find(({ name }) => name === now.name);
-    if (before?.phase !== "Running" || now.phase !== "Running") return now;
+  return rows.map((current) => {
+    const before = previous.find(({ name }) => name === current.name);
+    if (before?.phase !== "Running" || current.phase !== "Running") return current;
     const { dbSizeBytes, dbSizeInUseBytes, volumeFreeBytes, revision, raftIndex } = before;
     return {
-      ...now,
+      ...current,
       ...(dbSizeBytes !== undefined && { dbSizeBytes }),
       ...(dbSizeInUseBytes !== undefined && { dbSizeInUseBytes }),
       ...(volumeFreeBytes !== undefined && { volumeFreeBytes }),

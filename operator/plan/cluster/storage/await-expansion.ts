@@ -11,12 +11,12 @@ const STALLED_AFTER_MS = 300_000;
  * may never do so. The decision therefore has no step, and does not hold up defragmentation.
  */
 export function awaitExpansion(observation: Observation): Decision | undefined {
-  const unfinished = observation.claims.flatMap(({ ordinal, isOurs, terminating, capacity = "", expansion }) => {
-    return expansion && isOurs && !terminating ? [{ ordinal, capacity, expansion }] : [];
+  const unfinished = observation.claims.flatMap(({ ordinal, isOwned, terminating, capacity = "", expansion }) => {
+    return expansion && isOwned && !terminating ? [{ ordinal, capacity, expansion }] : [];
   });
   if (unfinished.length === 0) return undefined;
-  const states = unfinished.map(({ ordinal, capacity, expansion: { wantedSize, report } }) => {
-    const state = `PVC ${claimName(observation.cluster.name, ordinal)} has ${capacity} of ${wantedSize}`;
+  const states = unfinished.map(({ ordinal, capacity, expansion: { desiredSize, report } }) => {
+    const state = `PVC ${claimName(observation.cluster.name, ordinal)} has ${capacity} of ${desiredSize}`;
     return report === undefined ? state : `${state} (${report})`;
   });
   const step = { kind: "None" } as const;
@@ -26,7 +26,7 @@ export function awaitExpansion(observation: Observation): Decision | undefined {
 }
 
 /** A request that the operator did not make has no time, but the cluster has not been Ready since then. */
-function isStalled({ nowMs, latched }: Observation, { stage, sinceMs = 0 }: Expansion): boolean {
+function isStalled({ nowMs, recorded }: Observation, { stage, sinceMs = 0 }: Expansion): boolean {
   if (stage === "Unrequested") return false;
-  return stage === "Failed" || nowMs - Math.max(sinceMs, latched.unreadySinceMs ?? nowMs) >= STALLED_AFTER_MS;
+  return stage === "Failed" || nowMs - Math.max(sinceMs, recorded.unreadySinceMs ?? nowMs) >= STALLED_AFTER_MS;
 }

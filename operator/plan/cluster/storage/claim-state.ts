@@ -9,7 +9,7 @@ export interface UnboundClaim {
 
 /** The state of a bound claim whose volume is smaller than the spec asks for. */
 export interface Expansion {
-  readonly wantedSize: string;
+  readonly desiredSize: string;
   /**
    * - Unrequested: the claim does not request more than it has.
    * - Requested: the storage provider has yet to expand the volume.

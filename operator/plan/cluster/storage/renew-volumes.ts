@@ -1,19 +1,19 @@
 import { claimName, podName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { templateTooSmall } from "../lifecycle/template-fit.ts";
-import { waitForUpgradeTurn } from "../lifecycle/upgrade-turn.ts";
-import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
-import { claimAt, complaint, isHealthy, leaderOf, podAt } from "../member-pod.ts";
+import { waitForPrecedingUpgrade } from "../lifecycle/upgrade-turn.ts";
+import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
+import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { isDraining } from "../membership/leave.ts";
 import { moveLeader } from "../membership/move-leader.ts";
 import type { Member } from "../observation.ts";
 import type { Operation } from "../operation.ts";
-import { keepsQuorumWithout, voters, type Quorate } from "../quorum.ts";
+import { keepsQuorumWithout, voters, type QuorateObservation } from "../quorum.ts";
 import { isExpansionUnsupported } from "../refusal-backoff.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 
 /** With fewer voters, the data would be on a single volume while a member is away. */
-const FEWEST_VOTERS = 3;
+const MIN_VOTERS = 3;
 
 /** A voter whose volume has to be replaced. */
 interface Candidate {
@@ -26,20 +26,25 @@ interface Candidate {
  * Removes the next voter whose volume has to be replaced. `repair` then gives its pod a new volume, and `join` makes the
  * pod a member again. So the operator deletes a claim only after its member has left.
  */
-export function renewVolumes(observation: Quorate): Decision | undefined {
+export function renewVolumes(observation: QuorateObservation): Decision | undefined {
   const [next, ...others] = candidates(observation);
   if (!next) return undefined;
   const name = podName(observation.cluster.name, next.ordinal);
-  const obstacle = obstacleTo(observation, next);
+  const obstacle = renewalObstacle(observation, next);
   if (obstacle !== undefined)
     return wait("RenewalBlocked", `cannot replace the volume of ${name}: ${obstacle}`, RETRY_MS.pod);
-  const turn = waitForUpgradeTurn(observation);
-  if (turn) return turn;
-  const { target, startedMs } = operation(observation, "Renew", name);
+  const upgradeWait = waitForPrecedingUpgrade(observation);
+  if (upgradeWait) return upgradeWait;
+  const { target, startedMs } = operationFor(observation, "Renew", name);
   const renewing = { type: "Renew", phase: "Wait", target, startedMs, attempt: 1 } as const;
-  const awaited = awaitedBy(observation, next);
-  if (awaited !== undefined)
-    return wait("RenewingVolume", `waiting to replace the volume of ${name}: ${awaited}`, RETRY_MS.process, renewing);
+  const precondition = pendingPrecondition(observation, next);
+  if (precondition !== undefined)
+    return wait(
+      "RenewingVolume",
+      `waiting to replace the volume of ${name}: ${precondition}`,
+      RETRY_MS.process,
+      renewing,
+    );
   const message = `replacing the volume of ${name}, because ${next.cause}; ${String(others.length)} more to replace`;
   return (
     defragmentToFit(observation, renewing, observation.cluster.newQuotaBytes) ??
@@ -49,40 +54,45 @@ export function renewVolumes(observation: Quorate): Decision | undefined {
 }
 
 /** The phase RemoveMember takes the pod out of the client Service. The time limit for the new volume runs from then. */
-function remove(observation: Quorate, { voter, ordinal }: Candidate, renewing: Operation, message: string): Decision {
-  const isBegun =
-    observation.latched.operation?.memberId === voter.id && observation.latched.operation.phase === "RemoveMember";
-  const startedMs = isBegun ? renewing.startedMs : observation.nowMs;
+function remove(
+  observation: QuorateObservation,
+  { voter, ordinal }: Candidate,
+  renewing: Operation,
+  message: string,
+): Decision {
+  const hasBegun =
+    observation.recorded.operation?.memberId === voter.id && observation.recorded.operation.phase === "RemoveMember";
+  const startedMs = hasBegun ? renewing.startedMs : observation.nowMs;
   const removing = { ...renewing, phase: "RemoveMember", memberId: voter.id, startedMs } as const;
-  return !isBegun || isDraining(observation, ordinal)
+  return !hasBegun || isDraining(observation, ordinal)
     ? wait("RenewingVolume", message, RETRY_MS.process, removing)
     : act({ kind: "RemoveMember", memberId: voter.id, ordinal }, "RenewingVolume", message, removing);
 }
 
 /** Deletes a claim that belongs to no member and was made for earlier settings, as after a revert. */
-export function discardSuperseded(observation: Quorate): Decision | undefined {
-  const { cluster, claims, members, statefulSet, latched } = observation;
+export function discardSuperseded(observation: QuorateObservation): Decision | undefined {
+  const { cluster, claims, members, statefulSet, recorded } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true) return undefined;
-  const claim = claims.find(({ ordinal, isOurs, terminating, isSuperseded }) => {
-    const isUnused = ordinal < cluster.wanted && !members.some((member) => member.ordinal === ordinal);
-    return isSuperseded === true && isOurs && !terminating && isUnused;
+  const claim = claims.find(({ ordinal, isOwned, terminating, isSuperseded }) => {
+    const isUnused = ordinal < cluster.desired && !members.some((member) => member.ordinal === ordinal);
+    return isSuperseded === true && isOwned && !terminating && isUnused;
   });
   if (!claim) return undefined;
   const name = podName(cluster.name, claim.ordinal);
   const message = `deleting the PVC of ${name}, which is not a member, because it does not match spec.storage`;
-  const inFlight = latched.operation?.target === name ? latched.operation : operation(observation, "Renew", name);
+  const inFlight = recorded.operation?.target === name ? recorded.operation : operationFor(observation, "Renew", name);
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "RenewingVolume", message, inFlight);
 }
 
 /** An unhealthy voter comes first, because its old volume may be what keeps it from running. The leader comes last. */
-function candidates(observation: Quorate): readonly Candidate[] {
-  const leader = leaderOf(observation);
+function candidates(observation: QuorateObservation): readonly Candidate[] {
+  const leader = currentLeader(observation);
   const rank = ({ voter }: Candidate): number =>
     isHealthy(observation, voter) ? 1 + Number(voter.id === leader?.id) : 0;
   return voters(observation)
     .flatMap((voter) => {
       const claim = claimAt(observation, voter.ordinal);
-      if (!claim?.isOurs) return [];
+      if (!claim?.isOwned) return [];
       const cannotExpand = isExpansionUnsupported(observation, claimName(observation.cluster.name, claim.ordinal));
       const cause = claim.renewalCause ?? (cannotExpand ? "its StorageClass cannot expand it" : undefined);
       return cause === undefined ? [] : [{ voter, ordinal: claim.ordinal, cause }];
@@ -91,33 +101,33 @@ function candidates(observation: Quorate): readonly Candidate[] {
 }
 
 /** What a person has to change before the renewal can go on. */
-function obstacleTo(observation: Quorate, next: Candidate): string | undefined {
-  if (voters(observation).length < FEWEST_VOTERS)
+function renewalObstacle(observation: QuorateObservation, next: Candidate): string | undefined {
+  if (voters(observation).length < MIN_VOTERS)
     return "a renewal needs three members: set spec.replicas to 3, and scale down afterwards";
-  const doomed = observation.claims.find(({ ordinal, terminating }) => {
+  const terminatingClaim = observation.claims.find(({ ordinal, terminating }) => {
     return terminating && ordinal !== next.ordinal && voters(observation).some((voter) => voter.ordinal === ordinal);
   });
-  if (!doomed)
+  if (!terminatingClaim)
     return (
       dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ??
       templateTooSmall(observation) ??
       claimAt(observation, next.ordinal)?.replacementRefusal ??
       podAt(observation, next.ordinal)?.replacementRefusal
     );
-  const pod = podName(observation.cluster.name, doomed.ordinal);
+  const pod = podName(observation.cluster.name, terminatingClaim.ordinal);
   return `the PVC of ${pod} is being deleted: delete that pod, so that the operator replaces its member first`;
 }
 
 /** What has to happen by itself before the member can leave. */
-function awaitedBy(observation: Quorate, next: Candidate): string | undefined {
+function pendingPrecondition(observation: QuorateObservation, next: Candidate): string | undefined {
   const { statefulSet } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true)
     return "the StatefulSet does not have its new claim template yet";
   // Removing a voter that is down costs nothing, and others that are down may wait for their own renewal.
   if (!isHealthy(observation, next.voter) && keepsQuorumWithout(observation, next.voter.id)) return undefined;
-  const sick = voters(observation).find((voter) => {
+  const unhealthy = voters(observation).find((voter) => {
     const isServing = isHealthy(observation, voter) && podAt(observation, voter.ordinal)?.ready === true;
     return voter.id !== next.voter.id && !isServing;
   });
-  return sick?.ordinal === undefined ? undefined : complaint(observation, sick.ordinal);
+  return unhealthy?.ordinal === undefined ? undefined : unhealthyPodMessage(observation, unhealthy.ordinal);
 }

@@ -1,21 +1,22 @@
 import type { Decision } from "../decision.ts";
 import { templateTooSmall } from "../lifecycle/template-fit.ts";
-import { upgradeAfter } from "../lifecycle/upgrade-turn.ts";
+import { precedingUpgrade } from "../lifecycle/upgrade-turn.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation, Pod } from "../observation.ts";
-import type { Quorate } from "../quorum.ts";
+import type { QuorateObservation } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { dataTooLarge } from "../space/lower-quota.ts";
 
 const MESSAGE = "replacing the StatefulSet to change its claim template; the pods keep running";
 
 /** Deletes a StatefulSet whose immutable claim template is outdated, and leaves its pods. `adoptPods` makes the next one. */
-export function replaceStatefulSet(observation: Quorate): Decision | undefined {
+export function replaceStatefulSet(observation: QuorateObservation): Decision | undefined {
   const { statefulSet } = observation;
   // The next StatefulSet would have the pod template of an operator upgrade before this cluster's turn.
-  if (statefulSet?.hasOutdatedClaimTemplate !== true || upgradeAfter(observation) !== undefined) return undefined;
-  const misfit = dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ?? templateTooSmall(observation);
-  if (misfit !== undefined) return undefined;
+  if (statefulSet?.hasOutdatedClaimTemplate !== true || precedingUpgrade(observation) !== undefined) return undefined;
+  const sizeProblem =
+    dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ?? templateTooSmall(observation);
+  if (sizeProblem !== undefined) return undefined;
   // Kubernetes deletes a pod that a StatefulSet adopts while it is being deleted itself.
   if (!statefulSet.templateObserved || observation.pods.some(isRunningOrphan))
     return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));
@@ -38,6 +39,6 @@ export function isRunningOrphan({ isOrphan, isFormer, terminating }: Pod): boole
 }
 
 function keepingOperation(observation: Observation, decision: Decision): Decision | undefined {
-  const { operation } = observation.latched;
+  const { operation } = observation.recorded;
   return unlessBackingOff(observation, { ...decision, ...(operation && { operation }) });
 }

@@ -5,13 +5,13 @@ import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Member, Observation } from "../observation.ts";
 import type { SourceMember, TakeOver } from "./observed-takeover.ts";
-import { sourceComplaint, sourceMembers } from "./source-members.ts";
+import { sourceMemberProblem, sourceMembers } from "./source-members.ts";
 
 /** Earlier releases can have wrong member rows in their store (etcd issues 19557 and 20793), which a new member would load. */
 const OLDEST_ETCD = "3.5.26";
 /** A learner whose quota is too small raises NOSPACE in the source too. */
 const QUOTA_PER_DATABASE = 1.5;
-const IMPORT = 'use "kubectl kvorum import" instead';
+const IMPORT_ADVICE = 'use "kubectl kvorum import" instead';
 
 type Running = Extract<SourceMember, { readonly kind: "Running" }>;
 
@@ -22,34 +22,34 @@ export function beginTakeOver(observation: Observation, takeOver: TakeOver): Dec
     source?.kind === "Running" ? [{ ...source, id, name }] : [],
   );
   const refusal =
-    members.map((member) => memberRefusal(observation, member)).find((each) => each !== undefined) ??
+    members.map((member) => memberRefusal(observation, member)).find((problem) => problem !== undefined) ??
     takeOver.trouble ??
     versionRefusal(takeOver, running) ??
     specRefusal(observation, takeOver, running);
   const [first] = running;
   if (refusal !== undefined || !first)
     return wait("TakeOverBlocked", `the takeover has not begun: ${refusal ?? "the etcd has no members"}`, RETRY_MS.pod);
-  const recorded = running.map(({ id, name, clientUrl }) => ({ id, name, clientURL: clientUrl }));
+  const memberRecords = running.map(({ id, name, clientUrl }) => ({ id, name, clientURL: clientUrl }));
   const message = `taking over cluster ${first.clusterId} from ${running.map(({ name }) => name).join(", ")}`;
-  return act({ kind: "BeginTakeOver", clusterId: first.clusterId, members: recorded }, "TakingOver", message);
+  return act({ kind: "BeginTakeOver", clusterId: first.clusterId, members: memberRecords }, "TakingOver", message);
 }
 
 function memberRefusal({ cluster }: Observation, member: Member): string | undefined {
   const { name, isLearner, peerUrls = [], isNeighbor } = member;
   if (isNeighbor !== true)
-    return `${name} has the peer URL ${peerUrls.join(",")}, which is not a plain URL of a Service in this namespace: ${IMPORT}`;
+    return `${name} has the peer URL ${peerUrls.join(",")}, which is not a plain URL of a Service in this namespace: ${IMPORT_ADVICE}`;
   if (peerUrls.some((url) => ordinalOfPod(cluster.name, new URL(url).hostname.split(".")[0] ?? "") !== undefined))
     return `${name} has the name of one of this cluster's pods and volumes: give the EtcdCluster another name`;
   if (isLearner) return `${name} is a learner: promote or remove it`;
-  return sourceComplaint(member);
+  return sourceMemberProblem(member);
 }
 
 function versionRefusal({ release }: TakeOver, running: readonly Running[]): string | undefined {
   for (const { etcdVersion } of running) {
     if (!isAtLeast(etcdVersion, OLDEST_ETCD))
       return isAtLeast(etcdVersion, "3.5")
-        ? `it runs etcd ${etcdVersion}, and a takeover needs ${OLDEST_ETCD} or newer: ${IMPORT}`
-        : `it runs etcd ${etcdVersion}: upgrade it to 3.5, and then ${IMPORT}`;
+        ? `it runs etcd ${etcdVersion}, and a takeover needs ${OLDEST_ETCD} or newer: ${IMPORT_ADVICE}`
+        : `it runs etcd ${etcdVersion}: upgrade it to 3.5, and then ${IMPORT_ADVICE}`;
     if (isAtLeast(etcdVersion, "3.8")) return `it runs etcd ${etcdVersion}, which is newer than the members can be`;
   }
   const needed = running.every(({ etcdVersion }) => isAtLeast(etcdVersion, "3.7")) ? "v3.7" : "v3.6";
@@ -64,13 +64,13 @@ function specRefusal({ cluster }: Observation, takeOver: TakeOver, running: read
   const bytes = Math.ceil(QUOTA_PER_DATABASE * Math.max(0, ...running.map(({ dbSize }) => dbSize)));
   if (takeOver.quotaBytes < bytes)
     return `the quota must be at least ${String(Math.ceil(bytes / 2 ** 20))}Mi, which is 1.5 times the etcd's database: raise spec.storage.size or spec.server.quotaBackendBytes`;
-  return sizeRefusal(cluster.wanted, running.length);
+  return sizeRefusal(cluster.desired, running.length);
 }
 
 /** With as many members as the source, stopping the source would lose the quorum. */
-export function sizeRefusal(wanted: number, sourceSize: number): string | undefined {
-  if (wanted > sourceSize) return undefined;
+export function sizeRefusal(desired: number, sourceSize: number): string | undefined {
+  if (desired > sourceSize) return undefined;
   if (sourceSize >= MAX_REPLICAS)
-    return `the etcd has ${String(sourceSize)} members, which this cluster cannot outnumber: shrink it, or ${IMPORT}`;
+    return `the etcd has ${String(sourceSize)} members, which this cluster cannot outnumber: shrink it, or ${IMPORT_ADVICE}`;
   return `set spec.replicas to at least ${String(sourceSize + 1)}, so that this cluster's members have a quorum without the etcd's ${String(sourceSize)}`;
 }

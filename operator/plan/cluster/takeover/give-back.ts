@@ -1,23 +1,28 @@
 import type { Decision } from "../decision.ts";
-import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
-import { isHealthy, leaderOf, memberName } from "../member-pod.ts";
+import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
+import { isHealthy, currentLeader, memberName } from "../member-pod.ts";
 import { shrink } from "../membership/replicas.ts";
 import type { Member, Observation } from "../observation.ts";
-import { majority, type Quorate } from "../quorum.ts";
-import { SILENCE_MS, sourceComplaint, sourceMembers } from "./source-members.ts";
+import { majority, type QuorateObservation } from "../quorum.ts";
+import { UNRESPONSIVE_LIMIT_MS, sourceMemberProblem, sourceMembers } from "./source-members.ts";
 
 /** Takes this cluster's members out of the source, one at a time, and then deletes their pods and claims. */
-export function giveBack(observation: Quorate): Decision {
+export function giveBack(observation: QuorateObservation): Decision {
   const stopping = (): Decision | undefined => {
-    const isLeft = observation.pods.length > 0 || observation.claims.some(({ isOurs }) => isOurs);
-    return isLeft ? wait("GivingBack", "waiting for the pods and PVCs to be deleted", RETRY_MS.pod) : undefined;
+    const hasLeftovers = observation.pods.length > 0 || observation.claims.some(({ isOwned }) => isOwned);
+    return hasLeftovers ? wait("GivingBack", "waiting for the pods and PVCs to be deleted", RETRY_MS.pod) : undefined;
   };
-  return leaveSource(observation, "start them again") ?? discardVolumes(observation) ?? stopping() ?? end("GivenBack");
+  return (
+    leaveSource(observation, "start them again") ??
+    discardVolumes(observation) ??
+    stopping() ??
+    endTakeOver("GivenBack")
+  );
 }
 
 /** Members that have left cannot be adopted, so their claims go whatever the deletion policy says. */
-function discardVolumes(observation: Quorate): Decision | undefined {
-  const decision = shrink({ ...observation, cluster: { ...observation.cluster, wanted: 0 } });
+function discardVolumes(observation: QuorateObservation): Decision | undefined {
+  const decision = shrink({ ...observation, cluster: { ...observation.cluster, desired: 0 } });
   return decision && { ...decision, reason: "GivingBack" };
 }
 
@@ -28,16 +33,16 @@ function discardVolumes(observation: Quorate): Decision | undefined {
 export function giveBackBeforeDeletion(observation: Observation): Decision | undefined {
   const { takeOver, cluster, members, pods, nowMs } = observation;
   if (takeOver?.isBegun !== true || !cluster.deletion) return undefined;
-  if (!members && pods.length === 0) return end("GivenBack");
+  if (!members && pods.length === 0) return endTakeOver("GivenBack");
   if (takeOver.goal === "Finish" && !hasMajority(observation, ({ source }) => source?.kind !== "Silent")) {
-    const waiting = operation(observation, "Delete", "the source");
-    if (nowMs - waiting.startedMs >= SILENCE_MS) return end("Finished");
+    const waiting = operationFor(observation, "Delete", "the source");
+    if (nowMs - waiting.startedMs >= UNRESPONSIVE_LIMIT_MS) return endTakeOver("Finished");
     return wait("TakingOver", "making sure that the etcd's members have stopped", RETRY_MS.process, waiting);
   }
   const remedy =
     "repair them, or stop them and set spec.bootstrap.takeOver.goal to Finish to delete the cluster without giving back";
   const quorate = members && { ...observation, members };
-  if (quorate) return leaveSource(quorate, remedy) ?? discardVolumes(quorate) ?? end("GivenBack");
+  if (quorate) return leaveSource(quorate, remedy) ?? discardVolumes(quorate) ?? endTakeOver("GivenBack");
   return wait(
     "TakeOverBlocked",
     `cannot give back, because the etcd's members have no quorum: ${remedy}`,
@@ -47,47 +52,47 @@ export function giveBackBeforeDeletion(observation: Observation): Decision | und
 
 /** Explains that a deleted cluster has no data to keep or back up, if its takeover left it without a claim. */
 export function noDataMessage({ takeOver, claims }: Observation): string | undefined {
-  return takeOver && claims.every(({ isOurs, terminating }) => !isOurs || terminating)
+  return takeOver && claims.every(({ isOwned, terminating }) => !isOwned || terminating)
     ? "the cluster has no data of its own: the etcd has only its own members"
     : undefined;
 }
 
 /** The step that ends a takeover. */
-export function end(phase: "Finished" | "GivenBack"): Decision {
+export function endTakeOver(phase: "Finished" | "GivenBack"): Decision {
   if (phase === "Finished") return act({ kind: "EndTakeOver", phase }, "TakingOver", "the takeover has finished");
   return act({ kind: "EndTakeOver", phase }, "GivingBack", "the etcd has only its own members again");
 }
 
-function hasMajority(observation: Observation, isSo: (voter: Member) => boolean): boolean {
+function hasMajority(observation: Observation, predicate: (voter: Member) => boolean): boolean {
   const voters = sourceMembers(observation).filter(({ isLearner }) => !isLearner);
-  return voters.filter(isSo).length >= majority(voters.length);
+  return voters.filter(predicate).length >= majority(voters.length);
 }
 
 /** Undefined once no member of this cluster is left. The server refuses a removal that would lose the quorum. */
-function leaveSource(observation: Quorate, remedy: string): Decision | undefined {
+function leaveSource(observation: QuorateObservation, remedy: string): Decision | undefined {
   const rank = (member: Member): number => Number(!member.isLearner) + Number(isHealthy(observation, member));
   const [leaver] = observation.members
     .flatMap((member) => (member.ordinal === undefined ? [] : [{ ...member, ordinal: member.ordinal }]))
     .toSorted((a, b) => rank(a) - rank(b) || b.ordinal - a.ordinal);
   if (!leaver) return undefined;
   const source = sourceMembers(observation);
-  const heir = source.find((member) => !member.isLearner && isHealthy(observation, member));
-  if (!heir || !hasMajority(observation, (voter) => isHealthy(observation, voter))) {
-    const complaints = source.flatMap((member) => sourceComplaint(member) ?? []).join("; ");
+  const transferee = source.find((member) => !member.isLearner && isHealthy(observation, member));
+  if (!transferee || !hasMajority(observation, (voter) => isHealthy(observation, voter))) {
+    const problems = source.flatMap((member) => sourceMemberProblem(member) ?? []).join("; ");
     const cause =
       source.length === 0
         ? "the etcd has no members left: set spec.bootstrap.takeOver.goal to Finish"
-        : `the etcd's members would have no quorum (${complaints}): ${remedy}`;
+        : `the etcd's members would have no quorum (${problems}): ${remedy}`;
     return wait("TakeOverBlocked", `cannot give back, because ${cause}`, RETRY_MS.pod);
   }
-  const leader = leaderOf(observation);
+  const leader = currentLeader(observation);
   if (leader?.ordinal !== undefined) {
     const step = {
       kind: "MoveLeader",
       from: { memberId: leader.id, ordinal: leader.ordinal },
-      to: { memberId: heir.id, ordinal: undefined },
+      to: { memberId: transferee.id, ordinal: undefined },
     } as const;
-    return act(step, "GivingBack", `transferring leadership to ${heir.name}`);
+    return act(step, "GivingBack", `transferring leadership to ${transferee.name}`);
   }
   const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
   return act(step, "GivingBack", `removing ${memberName(observation, leaver)} from the etcd`);

@@ -1,62 +1,62 @@
 import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { adopt } from "../lifecycle/adopt.ts";
-import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
-import { claimAt, hasFreshVolume, leaderOf, memberName, podAt } from "../member-pod.ts";
+import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
+import { claimAt, hasFreshVolume, currentLeader, memberName, podAt } from "../member-pod.ts";
 import { changeMembership, type RuleOverrides } from "../membership/change-membership.ts";
 import { clusterIdentity } from "../membership/cluster-identity.ts";
 import { holdsRemovedData } from "../membership/recycle.ts";
 import { repair } from "../membership/repair.ts";
 import { grow, shrink } from "../membership/replicas.ts";
 import type { Member, Observation } from "../observation.ts";
-import { healthyVoters, majority, voters, type Quorate } from "../quorum.ts";
+import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
 import { steadyState } from "../steady-state.ts";
 import { beginTakeOver, sizeRefusal } from "./check-source.ts";
-import { end, giveBack } from "./give-back.ts";
+import { endTakeOver, giveBack } from "./give-back.ts";
 import type { TakeOver } from "./observed-takeover.ts";
-import { SILENCE_MS, sourceMembers } from "./source-members.ts";
+import { UNRESPONSIVE_LIMIT_MS, sourceMembers } from "./source-members.ts";
 
 /**
  * Plans a takeover: this cluster's members join a running etcd, hold beside its members, and then either replace them or
  * leave again. It replaces every other rule about pods and members, so maintenance, rollouts and restores wait for its end.
  */
 export function takeOver(observation: Observation): Decision | undefined {
-  const { takeOver: asked, cluster, members } = observation;
-  if (!asked) return undefined;
-  const givesBack = asked.goal === "GiveBack" || cluster.wanted === 0;
-  if (!asked.isBegun) {
-    if (cluster.wanted === 0) return undefined;
+  const { takeOver: request, cluster, members } = observation;
+  if (!request) return undefined;
+  const shouldGiveBack = request.goal === "GiveBack" || cluster.desired === 0;
+  if (!request.isBegun) {
+    if (cluster.desired === 0) return undefined;
     const message =
       "the etcd has only its own members: delete this EtcdCluster, or set spec.bootstrap.takeOver.goal to Hold";
-    return givesBack
+    return shouldGiveBack
       ? { step: { kind: "None" }, reason: "GivenBack", message }
-      : (adopt(observation) ?? beginTakeOver(observation, asked));
+      : (adopt(observation) ?? beginTakeOver(observation, request));
   }
   const mismatch = clusterIdentity(observation);
   if (mismatch) return mismatch;
   if (!members) {
-    const message = `no member has a quorum${asked.trouble === undefined ? "" : ` (${asked.trouble})`}: start the members that are down`;
-    return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.latched.operation);
+    const message = `no member has a quorum${request.trouble === undefined ? "" : ` (${request.trouble})`}: start the members that are down`;
+    return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.recorded.operation);
   }
   const quorate = { ...observation, members };
-  if (asked.goal === "Finish" && sourceMembers(observation).length === 0) return end("Finished");
+  if (request.goal === "Finish" && sourceMembers(observation).length === 0) return endTakeOver("Finished");
   return (
-    removeStopped(quorate, asked) ??
-    (givesBack
+    removeStopped(quorate, request) ??
+    (shouldGiveBack
       ? { ...giveBack(quorate), takeOverPhase: "GivingBack" }
-      : (joinSource(quorate) ?? afterJoin(quorate, asked)))
+      : (joinSource(quorate) ?? afterJoin(quorate, request)))
   );
 }
 
 /** With `goal: Finish`, removes a member of the source that has stopped. The other members must be a quorum by themselves. */
-function removeStopped(observation: Quorate, { goal }: TakeOver): Decision | undefined {
+function removeStopped(observation: QuorateObservation, { goal }: TakeOver): Decision | undefined {
   const stopped = sourceMembers(observation).find(({ source }) => source?.kind === "Silent");
-  if (goal !== "Finish" || !stopped || ours(observation).length < majority(voters(observation).length))
+  if (goal !== "Finish" || !stopped || ownHealthyVoters(observation).length < majority(voters(observation).length))
     return undefined;
-  const leaving = operation(observation, "ScaleDown", `member ${stopped.id}`);
+  const leaving = operationFor(observation, "ScaleDown", `member ${stopped.id}`);
   const name = stopped.name === "" ? leaving.target : stopped.name;
   const decision =
-    observation.nowMs - leaving.startedMs < SILENCE_MS
+    observation.nowMs - leaving.startedMs < UNRESPONSIVE_LIMIT_MS
       ? wait("TakingOver", `${name} does not respond, and is removed if that lasts for 15 s`, RETRY_MS.process, leaving)
       : act(
           { kind: "RemoveMember", memberId: stopped.id, ordinal: undefined },
@@ -75,70 +75,79 @@ const JOIN_OVERRIDES: RuleOverrides = {
   // The source's members are expected.
   foreignMembers: "Skip",
   // If the API server refuses to scale, the takeover waits instead of trying the later rules.
-  grow: (observation) => tooFewReplicas(observation) ?? removedByOthers(observation) ?? grow(observation),
+  grow: (observation) => tooFewReplicas(observation) ?? blockOnExternalRemoval(observation) ?? grow(observation),
   shrink,
   repair: (observation) => removeLostVoter(observation) ?? repair(observation),
 };
 
-function joinSource(observation: Quorate): Decision | undefined {
+function joinSource(observation: QuorateObservation): Decision | undefined {
   const decision =
-    changeMembership(observation, JOIN_OVERRIDES) ?? takeLeadership(observation) ?? unsettled(observation);
+    changeMembership(observation, JOIN_OVERRIDES) ?? takeLeadership(observation) ?? awaitSteadyState(observation);
   return decision && { ...decision, takeOverPhase: "Joining" };
 }
 
-function tooFewReplicas(observation: Quorate): Decision | undefined {
-  const tooFew = sizeRefusal(observation.cluster.wanted, sourceMembers(observation).length);
+function tooFewReplicas(observation: QuorateObservation): Decision | undefined {
+  const tooFew = sizeRefusal(observation.cluster.desired, sourceMembers(observation).length);
   return tooFew === undefined
     ? undefined
-    : wait("TakeOverBlocked", tooFew, RETRY_MS.pod, observation.latched.operation);
+    : wait("TakeOverBlocked", tooFew, RETRY_MS.pod, observation.recorded.operation);
 }
 
 /** Joining again would start a fight with whatever removes the members. */
-function removedByOthers(observation: Quorate): Decision | undefined {
-  const { pods, cluster, latched } = observation;
-  const pod = pods.find((each) => {
+function blockOnExternalRemoval(observation: QuorateObservation): Decision | undefined {
+  const { pods, cluster, recorded } = observation;
+  const pod = pods.find((candidate) => {
     const isExpected =
-      latched.operation?.target === each.name || claimAt(observation, each.ordinal)?.terminating === true;
-    return each.ordinal < cluster.wanted && !each.terminating && !isExpected && holdsRemovedData(observation, each);
+      recorded.operation?.target === candidate.name || claimAt(observation, candidate.ordinal)?.terminating === true;
+    return (
+      candidate.ordinal < cluster.desired &&
+      !candidate.terminating &&
+      !isExpected &&
+      holdsRemovedData(observation, candidate)
+    );
   });
   if (!pod) return undefined;
   const remedy = `turn that off (preUpgradeJob.enabled=false), and then delete the PVC ${claimName(cluster.name, pod.ordinal)}`;
   const message = `something else has removed ${pod.name} from the cluster, as the Bitnami chart does in an upgrade: ${remedy}`;
-  return wait("TakeOverBlocked", message, RETRY_MS.pod, latched.operation);
+  return wait("TakeOverBlocked", message, RETRY_MS.pod, recorded.operation);
 }
 
 /** etcd's members cannot replace a member in one joint change, so a member that has lost its disk leaves and joins again. */
-function removeLostVoter(observation: Quorate): Decision | undefined {
+function removeLostVoter(observation: QuorateObservation): Decision | undefined {
   for (const { id, ordinal } of voters(observation)) {
     const pod = podAt(observation, ordinal);
     if (!pod || pod.terminating || !hasFreshVolume(pod)) continue;
     const step = { kind: "RemoveMember", memberId: id, ordinal: pod.ordinal } as const;
-    const leaving = { ...operation(observation, "ScaleDown", pod.name), memberId: id };
+    const leaving = { ...operationFor(observation, "ScaleDown", pod.name), memberId: id };
     return act(step, "ReplacingMember", `${pod.name} lost its disk: removing member ${id}`, leaving);
   }
   return undefined;
 }
 
-function takeLeadership(observation: Quorate): Decision | undefined {
-  const leader = leaderOf(observation);
+function takeLeadership(observation: QuorateObservation): Decision | undefined {
+  const leader = currentLeader(observation);
   // The lowest ordinal leaves last when the cluster is scaled down afterwards.
-  const [heir] = ours(observation).toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
+  const [transferee] = ownHealthyVoters(observation).toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
   if (!leader) return wait("TakingOver", "waiting for a leader to be elected", RETRY_MS.process);
-  if (leader.ordinal !== undefined || heir?.ordinal === undefined) return undefined;
+  if (leader.ordinal !== undefined || transferee?.ordinal === undefined) return undefined;
   const step = {
     kind: "MoveLeader",
     from: { memberId: leader.id, ordinal: undefined },
-    to: { memberId: heir.id, ordinal: heir.ordinal },
+    to: { memberId: transferee.id, ordinal: transferee.ordinal },
   } as const;
-  return act(step, "TakingOver", `transferring leadership from ${leader.name} to ${memberName(observation, heir)}`);
+  return act(
+    step,
+    "TakingOver",
+    `transferring leadership from ${leader.name} to ${memberName(observation, transferee)}`,
+  );
 }
 
-function unsettled(observation: Quorate): Decision | undefined {
+function awaitSteadyState(observation: QuorateObservation): Decision | undefined {
   const decision = steadyState(observation);
   return decision.reason === "AsWanted" || decision.reason === "UpgradeWaiting" ? undefined : decision;
 }
 
-function afterJoin(observation: Quorate, { goal }: TakeOver): Decision {
+function afterJoin(observation: QuorateObservation, { goal }: TakeOver): Decision {
   const names = sourceMembers(observation)
     .map(({ name }) => name)
     .join(", ");
@@ -153,6 +162,6 @@ function afterJoin(observation: Quorate, { goal }: TakeOver): Decision {
 }
 
 /** The healthy voters that are pods of this cluster. */
-function ours(observation: Quorate): readonly Member[] {
+function ownHealthyVoters(observation: QuorateObservation): readonly Member[] {
   return healthyVoters(observation).filter(({ ordinal }) => ordinal !== undefined);
 }

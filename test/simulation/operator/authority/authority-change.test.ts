@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import * as order from "../../../../operator/plan/tls/ca-rotation.ts";
-import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
+import {
+  CERTIFICATE_LIFETIME_MS,
+  INTRODUCTION_MS,
+  MIN_REMAINING_VALIDITY_MS,
+} from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import { exploreTrust } from "./explore-trust.ts";
 import type { Rules } from "./trust-world.ts";
 
@@ -27,26 +31,31 @@ const EARLY = "an authority signs before it is trusted";
 const DROPPED = "an authority leaves while it is in use";
 
 test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
-  ["the new authority signs at once", EARLY, { signer: ({ current }) => current }],
+  ["the new authority signs at once", EARLY, { activeSigner: ({ current }) => current }],
   [
     "the introduction counts from when the authority was made",
     EARLY,
-    { endsAnnouncement: ({ current }) => current.trustedSinceMs === Infinity },
+    { isAnnouncementComplete: ({ current }) => current.trustedSinceMs === Infinity },
   ],
   [
     "only the members' Secret is waited for",
     EARLY,
-    { endsAnnouncement: (office, leaves, nowMs) => order.endsAnnouncement(office, leaves.slice(0, 1), nowMs) },
+    {
+      isAnnouncementComplete: (office, leaves, nowMs) =>
+        order.isAnnouncementComplete(office, leaves.slice(0, 1), nowMs),
+    },
   ],
   [
     "members that are away get half the time",
     EARLY,
     {
-      signer: (office, nowMs) =>
-        nowMs >= office.current.trustedSinceMs + INTRODUCTION_MS / 2 ? office.current : order.signer(office, nowMs),
+      activeSigner: (office, nowMs) =>
+        nowMs >= office.current.trustedSinceMs + INTRODUCTION_MS / 2
+          ? office.current
+          : order.activeSigner(office, nowMs),
     },
   ],
-  ["a new host does not wait for the mounts", EARLY, { replaceableMs: () => -Infinity }],
+  ["a new host does not wait for the mounts", EARLY, { replaceableFromMs: () => -Infinity }],
   [
     "an overdue renewal does not wait for the mounts",
     EARLY,
@@ -54,7 +63,7 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
       renewalMs: (office, leaf, nowMs) =>
         Math.min(
           order.renewalMs(office, leaf, nowMs),
-          Math.max(order.renewalMs(undefined, leaf, nowMs), leaf.endMs - LATEST_MS),
+          Math.max(order.renewalMs(undefined, leaf, nowMs), leaf.endMs - MIN_REMAINING_VALIDITY_MS),
         ),
     },
   ],
@@ -62,8 +71,8 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     "an authority leaves as soon as no Secret shows it",
     DROPPED,
     {
-      toTrust: (office, known, shown, nowMs) =>
-        order.toTrust(
+      trustBundle: (office, known, shown, nowMs) =>
+        order.trustBundle(
           office,
           known.filter(({ id }) => shown.some(({ issuers }) => issuers.includes(id))),
           shown,
@@ -75,19 +84,19 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
     "only authorities with a key are trusted",
     DROPPED,
     {
-      toTrust: (office, _, shown, nowMs) =>
-        order.toTrust(office, office.predecessor ? [office.predecessor] : [], shown, nowMs),
+      trustBundle: (office, _, shown, nowMs) =>
+        order.trustBundle(office, office.predecessor ? [office.predecessor] : [], shown, nowMs),
     },
   ],
   [
     "a former authority never leaves",
     "the change never ends",
     {
-      toTrust: (office, known, shown, nowMs) =>
-        order.toTrust(office, known, shown, nowMs).concat(known.filter(({ id }) => id === "0").slice(0, 1)),
+      trustBundle: (office, known, shown, nowMs) =>
+        order.trustBundle(office, known, shown, nowMs).concat(known.filter(({ id }) => id === "0").slice(0, 1)),
     },
   ],
-  ["an authority gets no successor", "the cluster does not come back", { successionMs: () => Infinity }],
+  ["an authority gets no successor", "the cluster does not come back", { caRenewalMs: () => Infinity }],
   [
     "renewals wait for the whole introduction",
     "a certificate expires",
@@ -98,7 +107,7 @@ test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
           : order.renewalMs(office, leaf, nowMs),
     },
   ],
-  ["a certificate outlasts its authority", DROPPED, { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_MS }],
+  ["a certificate outlasts its authority", DROPPED, { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_LIFETIME_MS }],
 ])("a planted bug is found: %s", (_, violation, planted) => {
   const { states, found } = exploreTrust({ ...RULES, ...planted }, 3);
   expect(found).toContain(violation);

@@ -1,4 +1,4 @@
-import { CERTIFICATE_MS, DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
+import { CERTIFICATE_LIFETIME_MS, DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import { accepts, events, firstWorld, later, leavesOf, writes, type Rules, type TrustWorld } from "./trust-world.ts";
 
 /** More writes in a row than these never end. */
@@ -39,7 +39,7 @@ export function exploreTrust(rules: Rules, maxEvents: number): { readonly states
 function futureFlaw(rules: Rules, from: TrustWorld): string | undefined {
   let world = atRest(rules, later(atRest(rules, from), DELIVERY_MS));
   if (world.needsHost) return "a host is never named";
-  while (world.office && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_MS) {
+  while (world.office && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_LIFETIME_MS) {
     const { office, nowMs } = world;
     if (!rules.caRotation(office, leavesOf(world), nowMs)) return undefined;
     const renewals = leavesOf(world).map((leaf) => rules.renewalMs(office, leaf, nowMs));

@@ -1,11 +1,11 @@
 import type * as order from "../../../../operator/plan/tls/ca-rotation.ts";
-import type { Leaf, Office, Signer } from "../../../../operator/plan/tls/ca-rotation.ts";
+import type { Leaf, ClusterCAs, SigningCA } from "../../../../operator/plan/tls/ca-rotation.ts";
 import {
-  AUTHORITY_MS,
-  CERTIFICATE_MS,
+  CA_LIFETIME_MS,
+  CERTIFICATE_LIFETIME_MS,
   DAY_MS,
   DELIVERY_MS,
-  LATEST_MS,
+  MIN_REMAINING_VALIDITY_MS,
 } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 
 /** The decisions under test. */
@@ -25,7 +25,7 @@ interface Copy extends Leaf {
  */
 export interface TrustWorld {
   readonly nowMs: number;
-  readonly office: Office | undefined;
+  readonly office: ClusterCAs | undefined;
   /** The members' Secret, then those of clients; undefined: deleted. */
   readonly secrets: readonly (Copy | undefined)[];
   readonly stale: readonly Copy[];
@@ -43,8 +43,8 @@ export type Move = readonly [what: string, next: TrustWorld];
 /** A cluster whose certificates are new, and whose authority is that old. */
 export function firstWorld(ageDays: number): TrustWorld {
   const beginMs = -ageDays * DAY_MS;
-  const current = { id: "0", beginMs, endMs: beginMs + AUTHORITY_MS, trustedSinceMs: beginMs };
-  const leaf = { beginMs: 0, endMs: CERTIFICATE_MS, trusted: [current], issuers: ["0"], untilMs: Infinity };
+  const current = { id: "0", beginMs, endMs: beginMs + CA_LIFETIME_MS, trustedSinceMs: beginMs };
+  const leaf = { beginMs: 0, endMs: CERTIFICATE_LIFETIME_MS, trusted: [current], issuers: ["0"], untilMs: Infinity };
   const office = { current, predecessor: undefined };
   return { nowMs: 0, office, secrets: [leaf, leaf], stale: [], needsHost: false, made: 1, hurried: [] };
 }
@@ -71,11 +71,11 @@ export function writes(rules: Rules, world: TrustWorld): readonly Move[] {
   const { office, nowMs } = world;
   if (!office) return [["an authority is made", succeeded(rules, world)]];
   const ofLeaves = world.secrets.flatMap((_, at) => leafWrite(rules, world, office, at));
-  if (rules.endsAnnouncement(office, leavesOf(world), nowMs)) {
+  if (rules.isAnnouncementComplete(office, leavesOf(world), nowMs)) {
     const current = { ...office.current, trustedSinceMs: nowMs };
     return [["the announcement ends", { ...world, office: { ...office, current } }], ...ofLeaves];
   }
-  if (nowMs < rules.successionMs(office.current)) return ofLeaves;
+  if (nowMs < rules.caRenewalMs(office.current)) return ofLeaves;
   return [["a successor is made", succeeded(rules, world)], ...ofLeaves];
 }
 
@@ -97,31 +97,31 @@ export function accepts({ trusted }: Leaf, { issuers }: Leaf): boolean {
 
 function succeeded(rules: Rules, world: TrustWorld): TrustWorld {
   const { office, nowMs, made, hurried } = world;
-  const current = { id: String(made), beginMs: nowMs, endMs: nowMs + AUTHORITY_MS, trustedSinceMs: Infinity };
-  const predecessor = office && rules.signer(office, nowMs);
+  const current = { id: String(made), beginMs: nowMs, endMs: nowMs + CA_LIFETIME_MS, trustedSinceMs: Infinity };
+  const predecessor = office && rules.activeSigner(office, nowMs);
   const early = office ? (isEnding(office.predecessor, nowMs) ? [office.current.id] : []) : [current.id];
   return { ...world, office: { current, predecessor }, made: made + 1, hurried: [...hurried, ...early] };
 }
 
-function isEnding(signer: Signer | undefined, nowMs: number): boolean {
-  return signer !== undefined && signer.endMs <= nowMs + LATEST_MS;
+function isEnding(signer: SigningCA | undefined, nowMs: number): boolean {
+  return signer !== undefined && signer.endMs <= nowMs + MIN_REMAINING_VALIDITY_MS;
 }
 
 /** As `certificates/issue-secret` does it, without the cryptography. */
-function leafWrite(rules: Rules, world: TrustWorld, office: Office, at: number): readonly Move[] {
+function leafWrite(rules: Rules, world: TrustWorld, office: ClusterCAs, at: number): readonly Move[] {
   const { nowMs } = world;
   const former = world.secrets[at];
-  const getsHost = former && at === 0 && world.needsHost && nowMs >= rules.replaceableMs(office, former, nowMs);
+  const getsHost = former && at === 0 && world.needsHost && nowMs >= rules.replaceableFromMs(office, former, nowMs);
   const kept = former && !getsHost && nowMs < rules.renewalMs(office, former, nowMs) ? former : undefined;
-  if (kept && rules.isTold(office, kept, nowMs)) return [];
+  if (kept && rules.trustsCurrentCAs(office, kept, nowMs)) return [];
   const leaves = leavesOf(world);
-  const trusted = rules.toTrust(
+  const trusted = rules.trustBundle(
     office,
     leaves.flatMap((each) => each.trusted),
     leaves,
     nowMs,
   );
-  const issuers = [rules.signer(office, nowMs).id];
+  const issuers = [rules.activeSigner(office, nowMs).id];
   const leaf = {
     ...(kept ?? { beginMs: nowMs, endMs: rules.expiryMs(office, nowMs), issuers, untilMs: Infinity }),
     trusted,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { certificateIn } from "../../../../operator/certificates/secret-data.ts";
+import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
@@ -108,7 +108,7 @@ describe("the Secret of a user whose cluster sleeps", () => {
 
   test("is renewed", async () => {
     await simulation.after(400);
-    expect(certificateIn(simulation.dataOf("shop"))?.validToDate.getTime()).toBeGreaterThan(simulation.clock.nowMs);
+    expect(secretCertificate(simulation.dataOf("shop"))?.validToDate.getTime()).toBeGreaterThan(simulation.clock.nowMs);
   });
 
   test("is made anew", async () => {

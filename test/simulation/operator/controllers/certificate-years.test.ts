@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import {
-  certificateIn,
+  secretCertificate,
   isIssuedBy,
-  trustedIn,
+  secretTrustedCAs,
   type SecretData,
 } from "../../../../operator/certificates/secret-data.ts";
 import { clusterSample } from "../../../../operator/controllers/cluster/cluster-sample.ts";
@@ -33,15 +33,15 @@ const secrets = () =>
     "x-kvorum-backup",
     "x-connection",
   ].map((name) => simulation.dataOf(name));
-const hosts = () => certificateIn(simulation.dataOf("x-kvorum-member-2"))?.subjectAltName;
+const hosts = () => secretCertificate(simulation.dataOf("x-kvorum-member-2"))?.subjectAltName;
 
 /** Whether the holder of each of these accepts each of them now. */
 function acceptEachOther(held: readonly SecretData[]): boolean {
   const now = new Date(simulation.clock.nowMs);
-  return held.map(certificateIn).every((shown) => {
+  return held.map(secretCertificate).every((shown) => {
     if (!shown || shown.validToDate < now) return false;
     return held.every((data) =>
-      trustedIn(data).some((issuer) => issuer.validToDate > now && isIssuedBy(shown, issuer)),
+      secretTrustedCAs(data).some((issuer) => issuer.validToDate > now && isIssuedBy(shown, issuer)),
     );
   });
 }
@@ -67,7 +67,7 @@ const NAMES = ["authority", "host", "loss", "months"] as const;
 test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as const)))(
   "a member that has missed up to 80 days is never cut off, and the first authority leaves: authority, %s, %s",
   async (...events) => {
-    const original = certificateIn(simulation.dataOf("x-kvorum-authority"))?.toString();
+    const original = secretCertificate(simulation.dataOf("x-kvorum-authority"))?.toString();
     await simulation.after(200);
     const replaced: { readonly atMs: number; readonly held: readonly SecretData[] }[] = [];
     const years = Array.from({ length: 9 }, () => "months" as const);
@@ -79,7 +79,7 @@ test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as cons
         true,
       );
     }
-    expect(trustedIn(simulation.dataOf("x-kvorum-member-2")).map(String)).not.toContain(original);
+    expect(secretTrustedCAs(simulation.dataOf("x-kvorum-member-2")).map(String)).not.toContain(original);
   },
 );
 
@@ -138,7 +138,7 @@ test("status and metric have the first certificate's end, and the chart's alert 
   const rule = readFileSync("charts/kvorum/files/alerts.yaml", "utf8");
   const [, metric = "", days = ""] = /expr: (\w+) - time\(\) < (\d+) \* 86400\n/.exec(rule) ?? [];
   const fires = async (): Promise<boolean> => {
-    const endMs = Math.min(...secrets().map((data) => certificateIn(data)?.validToDate.getTime() ?? 0));
+    const endMs = Math.min(...secrets().map((data) => secretCertificate(data)?.validToDate.getTime() ?? 0));
     expect(Date.parse(simulation.cluster().status?.tls?.expiresAt ?? "")).toBe(endMs);
     const registry = new Registry();
     new ClusterMetrics(registry).set("ns", "x", clusterSample(simulation.cluster(), 0, []));

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { lifeOf } from "../../../../operator/types/cluster-life.ts";
+import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
@@ -80,7 +80,7 @@ test("a pod that cannot start is deleted when the budget refuses its eviction", 
   await found(3);
   const disruption = { unhealthyPodEvictionPolicy: "IfHealthyBudget" };
   await simulation.lives({ disruption, image: { repository: `localhost/${BAD_IMAGE}` } });
-  simulation.lostLife = lifeOf(simulation.cluster());
+  simulation.lostLife = incarnationOf(simulation.cluster());
   for (const { metadata } of simulation.objects.list("pods")) simulation.objects.delete("pods", metadata.name);
   await simulation.untilAtRest("no pod is ready", () => simulation.cluster().status?.readyReplicas === 0);
   simulation.objects.patch("clusters", "x", { spec: { image: { repository: null } } });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { releaseOf } from "../../../../operator/resources/etcd-release.ts";
+import { podEtcdRelease } from "../../../../operator/resources/etcd-release.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
 
@@ -12,7 +12,7 @@ beforeEach(async () => {
   simulation = await Simulation.start();
   seen = new Set();
   simulation.kube.store.onChange(() => {
-    for (const pod of simulation.objects.list("pods")) seen.add(releaseOf(pod as never));
+    for (const pod of simulation.objects.list("pods")) seen.add(podEtcdRelease(pod as never));
   });
 });
 afterEach(() => simulation.stop());

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { certificateIn, trustedIn, type SecretData } from "../../../../operator/certificates/secret-data.ts";
+import { secretCertificate, secretTrustedCAs, type SecretData } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
@@ -21,9 +21,9 @@ afterEach(() => simulation.stop());
 async function bring(labels: Readonly<Record<string, string>>, more: object = {}): Promise<string | undefined> {
   const [wanted] = clusterCertificates(etcdCluster({}, "elsewhere"));
   if (!wanted) throw new Error("a cluster has an authority");
-  const data = await issueSecret(wanted, { authority: undefined, former: undefined, nowMs: Date.now() });
+  const data = await issueSecret(wanted, { caSecret: undefined, former: undefined, nowMs: Date.now() });
   simulation.objects.create("secrets", { metadata: { name: "mine", namespace: "ns", labels, ...more }, data });
-  return certificateIn(data)?.fingerprint256;
+  return secretCertificate(data)?.fingerprint256;
 }
 
 const dataOf = (purpose: string): SecretData =>
@@ -37,18 +37,20 @@ test("a cluster waits for the authority that it is to have, and takes none that 
   expect(simulation.objects.find("secrets", "x-kvorum-authority")).toBeUndefined();
   simulation.objects.patch("secrets", "mine", { metadata: { labels: { "kvorum.io/authority-of": "x" } } });
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
-  expect(trustedIn(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
+  expect(secretTrustedCAs(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
 });
 
 test("a cluster goes over to another authority without a restart: all trust both, and show what they have", async () => {
   await simulation.lives({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
-  const [former, shown] = [dataOf("authority"), dataOf("member-0")].map((data) => certificateIn(data)?.fingerprint256);
+  const [former, shown] = [dataOf("authority"), dataOf("member-0")].map(
+    (data) => secretCertificate(data)?.fingerprint256,
+  );
   const authority = await bring({ "kvorum.io/authority-of": "x" });
   await simulation.lives({ tls: TLS });
-  expect(certificateIn(dataOf("member-0"))?.fingerprint256).toBe(shown);
+  expect(secretCertificate(dataOf("member-0"))?.fingerprint256).toBe(shown);
   for (const purpose of ["member-0", "operator"])
-    expect(trustedIn(dataOf(purpose)).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority, former]);
+    expect(secretTrustedCAs(dataOf(purpose)).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority, former]);
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
 });
 
@@ -73,7 +75,7 @@ test("an issuer is asked for an authority, and one that was left by a former clu
   simulation.objects.delete("secrets", ISSUED);
   const authority = await issue(simulation.cluster().metadata.uid);
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
-  expect(trustedIn(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
+  expect(secretTrustedCAs(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
   await simulation.lives({ tls: { issuerRef: { name: "next" } } });
   expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
 });

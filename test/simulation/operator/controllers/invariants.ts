@@ -1,5 +1,5 @@
 import { isTrue } from "../../../../operator/types/condition.ts";
-import { lifeOf } from "../../../../operator/types/cluster-life.ts";
+import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import { ordinalOfPeerUrl } from "../../../../operator/types/names.ts";
 import type { Simulation } from "./simulation.ts";
@@ -14,7 +14,7 @@ export function watchOverChanges({ objects, members, disturb, lostLife }: Simula
   for (const object of objects.list("clusters")) {
     const cluster = object as unknown as EtcdCluster;
     const { metadata, spec, status } = cluster;
-    const raft = members.rafts.get(lifeOf(cluster));
+    const raft = members.rafts.get(incarnationOf(cluster));
     const isAllAtOnce =
       spec.replicas === 0 ||
       isTrue(status?.conditions, "Hibernated") ||
@@ -23,7 +23,7 @@ export function watchOverChanges({ objects, members, disturb, lostLife }: Simula
       // What was left comes up as it comes.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
-    if (!raft || isAllAtOnce || lifeOf(cluster) === lostLife) continue;
+    if (!raft || isAllAtOnce || incarnationOf(cluster) === lostLife) continue;
     const alive = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
     for (const { id } of members.source.values()) alive.add(id);
     const isSourceDown = [...members.source.values()].some(({ isUp }) => !isUp);

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { certificateIn } from "../../../../operator/certificates/secret-data.ts";
+import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
 import { podTemplate } from "../../../../operator/resources/pod-template.ts";
-import { secretLayoutOf } from "../../../../operator/resources/tls-mode.ts";
+import { podSecretLayout } from "../../../../operator/resources/tls-mode.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 import { Simulation } from "./simulation.ts";
@@ -21,7 +21,7 @@ beforeEach(async () => {
   simulation.kube.store.onChange(() => {
     for (const pod of simulation.objects.list("pods")) {
       const { name } = pod.metadata;
-      const layout = secretLayoutOf(pod as never);
+      const layout = podSecretLayout(pod as never);
       const secret = layout === "Shared" ? "x-kvorum-members" : name.replace("x-", "x-kvorum-member-");
       if (layout && !simulation.objects.find("secrets", secret)) bare.add(name);
     }
@@ -31,8 +31,8 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 const own = (ordinal: number) => simulation.dataOf(`x-kvorum-member-${String(ordinal)}`);
-const fitting = (host: string) => [0, 1, 2].filter((ordinal) => certificateIn(own(ordinal))?.checkHost(host));
-const layouts = () => simulation.objects.list("pods").map((pod) => secretLayoutOf(pod as never));
+const fitting = (host: string) => [0, 1, 2].filter((ordinal) => secretCertificate(own(ordinal))?.checkHost(host));
+const layouts = () => simulation.objects.list("pods").map((pod) => podSecretLayout(pod as never));
 const secrets = () =>
   simulation.objects
     .list("secrets")
@@ -54,7 +54,7 @@ async function asOfBefore(): Promise<void> {
   const cluster = simulation.cluster();
   const wanted = must(clusterCertificates(cluster).find(({ purpose }) => purpose === "Members"));
   const data = await issueSecret(wanted, {
-    authority: simulation.dataOf("x-kvorum-authority"),
+    caSecret: simulation.dataOf("x-kvorum-authority"),
     former: undefined,
     nowMs: clock.unixMs(),
   });
@@ -120,7 +120,7 @@ test("a new member answers to a name that the others still have", async () => {
   await simulation.lives({ tls: { names: ["former.example"] } });
   await simulation.lives({ tls: { names: null } });
   await simulation.lives({ replicas: 4 });
-  const certificate = must(certificateIn(own(3)));
+  const certificate = must(secretCertificate(own(3)));
   expect([certificate.checkHost("former.example"), certificate.checkHost("x-0.x-peers.ns.svc")]).toEqual([
     "former.example",
     undefined,

@@ -7,10 +7,10 @@ import type {
   Selection,
   WatchEvent,
 } from "../../../../operator/kube/kube-client.ts";
-import type { KubeObject, WantedObject } from "../../../../operator/kube/kube-object.ts";
+import type { KubeObject, DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
 import type { ObjectKey } from "../../../../operator/kube/object-key.ts";
 import type { ResourceKind } from "../../../../operator/kube/resource-kind.ts";
-import { faultOf } from "../../../../operator/kube/status-fault.ts";
+import { statusFault } from "../../../../operator/kube/status-fault.ts";
 import { FIELD_MANAGER } from "../../../../operator/types/names.ts";
 import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
@@ -117,7 +117,7 @@ class MemoryClient {
     }
   }
 
-  async create(kind: ResourceKind, object: WantedObject): Promise<StoredObject> {
+  async create(kind: ResourceKind, object: DesiredKubeObject): Promise<StoredObject> {
     const { namespace = "", name = "" } = object.metadata ?? {};
     this.#note("create", kind);
     return this.#write("create", kind, name, (store) => {
@@ -126,7 +126,7 @@ class MemoryClient {
     });
   }
 
-  async dryRunCreate(kind: ResourceKind, object: WantedObject): Promise<void> {
+  async dryRunCreate(kind: ResourceKind, object: DesiredKubeObject): Promise<void> {
     const { namespace = "", name = "" } = object.metadata ?? {};
     this.#note("create", kind);
     await this.#write("dry-run", kind, name, (store) => {
@@ -146,7 +146,7 @@ class MemoryClient {
     );
   }
 
-  async apply(kind: ResourceKind, object: WantedObject): Promise<StoredObject> {
+  async apply(kind: ResourceKind, object: DesiredKubeObject): Promise<StoredObject> {
     const { namespace = "", name = "" } = object.metadata ?? {};
     // To apply what is not there takes both.
     this.#note("patch", kind);
@@ -203,7 +203,7 @@ class MemoryClient {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       const { code, reason, message } = error;
-      throw new KubeError(faultOf(code, { reason, message }, undefined), message, { status: code });
+      throw new KubeError(statusFault(code, { reason, message }, undefined), message, { status: code });
     }
   }
 }

@@ -1,4 +1,4 @@
-import { releaseOf } from "../../../../operator/resources/etcd-release.ts";
+import { podEtcdRelease } from "../../../../operator/resources/etcd-release.ts";
 import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
@@ -245,7 +245,7 @@ export class Nature {
     const clusterUid = flagOf(containers[0]?.command, "cluster-uid");
     if (!disk || claim.status?.phase === "Pending") return undefined;
     if (this.crashing.has(claim.metadata.uid) || containers[0]?.image.includes(CRASHING_IMAGE)) return this.#crash(pod);
-    const release = releaseOf({ spec: { containers } });
+    const release = podEtcdRelease({ spec: { containers } });
     const ip = `${this.#looks.network}.${String(Math.floor(++this.#addresses / 250))}.${String((this.#addresses % 250) + 1)}`;
     const quotaBytes = Number(flagOf(containers[0]?.command, "quota-backend-bytes"));
     this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk, release, quotaBytes });

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { restoreProgress } from "../../../../operator/plugin/commands/restore.ts";
-import { problems } from "../../../../operator/plugin/status/problems.ts";
-import { lifeOf } from "../../../../operator/types/cluster-life.ts";
+import { findProblems } from "../../../../operator/plugin/status/problems.ts";
+import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
 import { findCondition, timestamp } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
@@ -26,7 +26,8 @@ const stateOf = (type: string) => `${condition(type).status} ${condition(type).r
 const request = () => simulation.objects.get("claims", "data-x-0").spec.resources.requests.storage;
 const notes = (reason: string) =>
   simulation.objects.list("events").flatMap((event) => (event.reason === reason ? [event.note] : []));
-const attention = () => problems(simulation.cluster(), undefined, simulation.clock.nowMs).map(({ message }) => message);
+const attention = () =>
+  findProblems(simulation.cluster(), undefined, simulation.clock.nowMs).map(({ message }) => message);
 
 function setClaimCondition(type: string, message: string): void {
   const conditions = [{ type, status: "True", message, lastTransitionTime: timestamp(simulation.clock.nowMs) }];
@@ -144,7 +145,7 @@ test("neither a lost quorum nor hibernation adds a member, and neither has a lea
   await healthyCluster(simulation);
   const added = notes("MemberAdded");
   expect(added).toHaveLength(3);
-  simulation.lostLife = lifeOf(simulation.cluster());
+  simulation.lostLife = incarnationOf(simulation.cluster());
   simulation.disturb = () => {};
   for (const name of ["x-0", "x-1"]) {
     simulation.nature.crashing.add(simulation.objects.get("claims", `data-${name}`).metadata.uid);

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { certificateIn } from "../../../../operator/certificates/secret-data.ts";
+import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
 
@@ -12,7 +12,7 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 const names = (): string =>
-  certificateIn(simulation.objects.get("secrets", "x-kvorum-member-2")["data"] as never)?.subjectAltName ?? "";
+  secretCertificate(simulation.objects.get("secrets", "x-kvorum-member-2")["data"] as never)?.subjectAltName ?? "";
 const external = (): string | undefined => simulation.cluster().status?.endpoints?.external;
 const podUids = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
 

@@ -87,7 +87,7 @@ test("a cluster that was made before keeps the names of its objects, and its pod
   const { metadata } = simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
   const cluster = { ...etcdCluster({ replicas: 3, ...PLAIN }), metadata: { ...metadata, namespace: NAMESPACE } };
   // As a former operator has made them.
-  const set = statefulSet(cluster, PLATFORM, { replicas: 3, settled: { account: "x" } });
+  const set = statefulSet(cluster, PLATFORM, { replicas: 3, preserved: { account: "x" } });
   simulation.objects.create("statefulSets", set);
   simulation.objects.create("serviceAccounts", serviceAccount(cluster, "x"));
   simulation.objects.create("disruptionBudgets", podDisruptionBudget(cluster, "x", 3) ?? {});

@@ -1,8 +1,8 @@
 import type { EtcdRelease } from "../../../../operator/resources/etcd-release.ts";
 import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
-import type { PeerAnswer } from "../../../../operator/etcd/peer-request.ts";
+import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
 import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
-import { hexId, idOfHex, type HexId } from "../../../../operator/types/hex-id.ts";
+import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
 import { peerUrl } from "../../../../operator/types/names.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { Breach, SimulatedRaft } from "./simulated-raft.ts";
@@ -86,12 +86,12 @@ export class SimulatedMembers {
   get clients(): EndpointClients {
     const of = (...endpoints: readonly string[]): object => this.#client(endpoints);
     const secured = (...endpoints: readonly string[]): object => this.#client(endpoints, true);
-    const clients = { of, with: () => ({ of: secured }), as: () => ({ of }), close: () => {} };
+    const clients = { of, withTls: () => ({ of: secured }), withLogin: () => ({ of }), close: () => {} };
     return clients as unknown as EndpointClients;
   }
 
   /** What asking a pod's peer port gives. */
-  readonly askPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerAnswer> => {
+  readonly askPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerResponse> => {
     const { hostname, pathname } = new URL(url);
     if (pathname === "/state" && this.archiverState) return json(200, this.archiverState);
     const process = this.processes.get(hostname);
@@ -141,7 +141,7 @@ export class SimulatedMembers {
   }
 
   /** The volume is another EtcdCluster's from now on, and so are the members that know each other. */
-  #adopt({ clusterUid, disk }: PodProcess, { formerClusterUid: former = "", memberId }: Permit): PeerAnswer {
+  #adopt({ clusterUid, disk }: PodProcess, { formerClusterUid: former = "", memberId }: Permit): PeerResponse {
     if (disk.life !== former || disk.memberId !== memberId) return json(409, { error: "another member was left here" });
     const raft = this.rafts.get(former);
     if (raft) this.rafts.set(clusterUid, raft);
@@ -151,7 +151,7 @@ export class SimulatedMembers {
     return json(200, {});
   }
 
-  #takePermit(process: PodProcess, { payload }: SignedPermit): PeerAnswer {
+  #takePermit(process: PodProcess, { payload }: SignedPermit): PeerResponse {
     const { podUid, clusterUid, disk } = process;
     const permit = JSON.parse(Buffer.from(payload, "base64").toString()) as Permit;
     if (permit.podUid !== podUid) return json(409, { error: "the permit is for another pod" });
@@ -306,8 +306,8 @@ function served<T>(raft: SimulatedRaft, answer: () => T): T {
 
 function statusOf({ raft, id, release }: AskedMember): object {
   return {
-    header: { memberId: idOfHex(id), clusterId: idOfHex(raft.clusterId) },
-    leader: raft.isServing ? (idOfHex(raft.leader ?? "") ?? 0n) : 0n,
+    header: { memberId: parseHexId(id), clusterId: parseHexId(raft.clusterId) },
+    leader: raft.isServing ? (parseHexId(raft.leader ?? "") ?? 0n) : 0n,
     isLearner: raft.find(id)?.isLearner ?? false,
     version: `${release.slice(1)}.0`,
     raftTerm: BigInt(raft.term),
@@ -318,7 +318,7 @@ function statusOf({ raft, id, release }: AskedMember): object {
 function messageOf({ id, peerUrl: url, isLearner, hasRun }: SimulatedRaft["members"][number]): object {
   const host = new URL(url).hostname.split(".")[0] ?? "";
   return {
-    ID: idOfHex(id),
+    ID: parseHexId(id),
     name: hasRun ? host : "",
     peerURLs: [url],
     clientURLs: [url.replace(":2380", ":2379")],
@@ -326,6 +326,6 @@ function messageOf({ id, peerUrl: url, isLearner, hasRun }: SimulatedRaft["membe
   };
 }
 
-function json(status: number, body: object): PeerAnswer {
+function json(status: number, body: object): PeerResponse {
   return { status, text: JSON.stringify(body) };
 }

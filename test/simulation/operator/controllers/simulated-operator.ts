@@ -1,4 +1,4 @@
-import type { ControllerWorld } from "../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../operator/controllers/controller-world.ts";
 import { externalSamples } from "../../../../operator/controllers/backup/backup-sample.ts";
 import { EtcdBackupController } from "../../../../operator/controllers/backup/etcd-backup-controller.ts";
 import { EtcdBackupScheduleController } from "../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
@@ -8,7 +8,7 @@ import { EtcdUserController } from "../../../../operator/controllers/user/etcd-u
 import { Informers } from "../../../../operator/controllers/informers.ts";
 import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
-import { ReleaseMemory } from "../../../../operator/etcd/release-memory.ts";
+import { PodVersionCache } from "../../../../operator/etcd/release-memory.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
@@ -37,7 +37,7 @@ export interface Surroundings {
 
 /** One process of the operator with its real controllers: all that it knows goes with it. */
 export class SimulatedOperator {
-  readonly #world: ControllerWorld;
+  readonly #world: ControllerDependencies;
   readonly #connection: Connection;
   readonly #kube: MemoryKube;
   readonly #controllers: readonly (readonly [
@@ -45,7 +45,7 @@ export class SimulatedOperator {
     controller: { reconcile(key: string): Promise<unknown> },
   ])[];
 
-  private constructor(kube: MemoryKube, connection: Connection, world: ControllerWorld) {
+  private constructor(kube: MemoryKube, connection: Connection, world: ControllerDependencies) {
     this.#kube = kube;
     this.#connection = connection;
     this.#world = world;
@@ -74,14 +74,14 @@ export class SimulatedOperator {
     });
     informers.start();
     await informers.synced();
-    const world: ControllerWorld = {
+    const world: ControllerDependencies = {
       client,
       informers,
       applier: new Applier(client),
       events: new EventRecorder({ client, clock, instance: "simulated", onDropped: () => {} }),
       members: members.clients,
-      askPeer: members.askPeer,
-      releases: new ReleaseMemory(),
+      requestPeer: members.askPeer,
+      podVersions: new PodVersionCache(),
       signer: SIGNER,
       platform,
       clusterMetrics: new ClusterMetrics(registry),

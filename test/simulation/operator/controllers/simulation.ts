@@ -1,6 +1,6 @@
 import { vi } from "vitest";
 import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
-import { hearFailpoints } from "../../../../operator/config/failpoint.ts";
+import { setFailpointListener } from "../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../operator/config/failpoints.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
 import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
@@ -85,7 +85,7 @@ export class Simulation {
 
   stop(): void {
     this.#operator.kill();
-    hearFailpoints(undefined);
+    setFailpointListener(undefined);
     vi.useRealTimers();
   }
 
@@ -102,7 +102,7 @@ export class Simulation {
 
   /** From now on moments are noted, and the one comes at which the operator is killed. */
   listen(): void {
-    hearFailpoints((name) => {
+    setFailpointListener((name) => {
       const moment: Moment = `${name} ${this.#doing()}`;
       if (this.moments.has(moment)) return;
       this.story.push(`-- ${moment}`);

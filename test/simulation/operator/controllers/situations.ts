@@ -3,7 +3,7 @@ import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-clust
 import type { EtcdRestore } from "../../../../operator/types/etcd-restore.ts";
 import type { EtcdUser } from "../../../../operator/types/etcd-user.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { lifeOf } from "../../../../operator/types/cluster-life.ts";
+import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import {
   BUCKET,
@@ -54,7 +54,7 @@ async function clusterWithBackup(simulation: Simulation): Promise<void> {
 
 /** The first two members lose their disks. */
 export async function loseQuorum(simulation: Simulation, diskless = ["x-0", "x-1"]): Promise<void> {
-  simulation.lostLife = lifeOf(simulation.cluster());
+  simulation.lostLife = incarnationOf(simulation.cluster());
   for (const pod of ["x-0", "x-1"]) {
     if (diskless.includes(pod)) simulation.objects.delete("claims", `data-${pod}`);
     simulation.objects.delete("pods", pod);

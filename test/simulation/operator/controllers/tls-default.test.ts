@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { tlsModeOf } from "../../../../operator/resources/tls-mode.ts";
+import { podTlsMode } from "../../../../operator/resources/tls-mode.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
@@ -14,7 +14,7 @@ beforeEach(async () => {
   simulation = await Simulation.start();
   seen = new Set();
   simulation.kube.store.onChange(() => {
-    for (const pod of simulation.objects.list("pods")) seen.add(tlsModeOf(pod as never));
+    for (const pod of simulation.objects.list("pods")) seen.add(podTlsMode(pod as never));
   });
 });
 afterEach(() => simulation.stop());
@@ -67,7 +67,7 @@ test("a new cluster of a name has TLS alone from its first pod on, whatever is l
   let wereSideBySide = false;
   simulation.kube.store.onChange(({ resource, object }) => {
     if (resource === "apps/v1/statefulsets")
-      modes.add(tlsModeOf((object["spec"] as { readonly template: never }).template));
+      modes.add(podTlsMode((object["spec"] as { readonly template: never }).template));
   });
   // So slow that the former pods are still there when its manifest is applied again.
   simulation.pace = 1 / 3;

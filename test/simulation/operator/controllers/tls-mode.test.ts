@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { tlsModeOf } from "../../../../operator/resources/tls-mode.ts";
+import { podTlsMode } from "../../../../operator/resources/tls-mode.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
@@ -12,7 +12,7 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const modes = (): readonly string[] => simulation.objects.list("pods").map((pod) => tlsModeOf(pod as never));
+const modes = (): readonly string[] => simulation.objects.list("pods").map((pod) => podTlsMode(pod as never));
 const secrets = (): readonly string[] => simulation.objects.list("secrets").map(({ metadata }) => metadata.name);
 
 test("members go over to TLS by way of both, and back", async () => {
@@ -46,7 +46,7 @@ test("members that are on their way back go on when the wish is taken out of the
   await simulation.lives({ tls: { mode: "Required" } });
   const template = (): string => {
     const { spec } = simulation.objects.get("statefulSets", "x") as { readonly spec?: { readonly template: never } };
-    return tlsModeOf(spec?.template);
+    return podTlsMode(spec?.template);
   };
   const templates: string[] = [];
   simulation.disturb = () => {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { trustedIn } from "../../../../operator/certificates/secret-data.ts";
+import { secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { BROUGHT, broughtSecret, company } from "../../../support/brought-secrets.ts";
 import { etcdUser } from "../../../support/operator-objects.ts";
@@ -18,7 +18,8 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const trusted = (secret: string) => trustedIn(simulation.dataOf(secret)).map(({ fingerprint256 }) => fingerprint256);
+const trusted = (secret: string) =>
+  secretTrustedCAs(simulation.dataOf(secret)).map(({ fingerprint256 }) => fingerprint256);
 
 function refuseToDeleteSecrets(): void {
   const refusal = new KubeError({ kind: "Forbidden" }, "the role lacks it", { status: 403 });

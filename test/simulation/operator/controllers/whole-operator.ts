@@ -4,7 +4,7 @@ import { vi } from "vitest";
 import { Controllers } from "../../../../operator/controllers/controllers.ts";
 import { Informers } from "../../../../operator/controllers/informers.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
-import { ReleaseMemory } from "../../../../operator/etcd/release-memory.ts";
+import { PodVersionCache } from "../../../../operator/etcd/release-memory.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
 import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
@@ -82,8 +82,8 @@ export class WholeOperator {
         applier: new Applier(client),
         events: new EventRecorder({ client, clock, instance: "whole", onDropped: () => {} }),
         members: this.members.clients,
-        askPeer: this.members.askPeer,
-        releases: new ReleaseMemory(),
+        requestPeer: this.members.askPeer,
+        podVersions: new PodVersionCache(),
         signer: this.#signer,
         platform: PLATFORM,
         clusterMetrics: new ClusterMetrics(new Registry()),

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { archiveState } from "../../../../operator/backup/archive/archive-state.ts";
 import { OpenSegment } from "../../../../operator/backup/archive/open-segment.ts";
 import { resolveTarget } from "../../../../operator/backup/archive/resolve-target.ts";
-import { encodeSegment, MARK_DISTANCE_MAX_MS } from "../../../../operator/backup/archive/segment-format.ts";
+import { encodeSegment, MAX_MARK_DISTANCE_MS } from "../../../../operator/backup/archive/segment-format.ts";
 
 const START_MS = 1_800_000_000_000;
 const RUNS = 60 * Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1);
@@ -131,7 +131,7 @@ test("every offered or named point resolves, and no time resolves to the wrong w
       }
       seen.offered += Number(isOffered(archive, ms));
       expect(outcome.revision).toBeLessThanOrEqual(world.revisionAt(ms));
-      expect(outcome.revision).toBeGreaterThanOrEqual(world.revisionAt(ms - MARK_DISTANCE_MAX_MS));
+      expect(outcome.revision).toBeGreaterThanOrEqual(world.revisionAt(ms - MAX_MARK_DISTANCE_MS));
     }
     for (const target of named.values()) await resolve(target);
   });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { archiveState } from "../../../../operator/backup/archive/archive-state.ts";
-import { baseFor, lastGap, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
+import { findBaseBackup, lastGap, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
 import { expiredKeys } from "../../../../operator/backup/archive/expiry.ts";
 import { OpenSegment } from "../../../../operator/backup/archive/open-segment.ts";
-import { pointAt, resolveTarget } from "../../../../operator/backup/archive/resolve-target.ts";
+import { pointAtTime, resolveTarget } from "../../../../operator/backup/archive/resolve-target.ts";
 import { decodeSegment, encodeRows, encodeSegment } from "../../../../operator/backup/archive/segment-format.ts";
 
 const HEADER = { clusterID: "c1", first: 5, last: 6, marks: [[1000, 6]], leases: { 7: 30 }, authRevision: 1 };
@@ -142,8 +142,8 @@ test("a time between distant marks is restored only if nothing was written betwe
   const from = { store: { read: async () => bytes } };
   const segments = [{ ...segment(5, 6, 2), timeMs: 2 * HOUR + 4000, size: bytes.length }];
   const catalogs = [catalog({ segments, bases: [base(4, 0)] })];
-  expect((await pointAt(from, catalogs, 1.5 * HOUR)).revision).toBe(5);
-  await expect(pointAt(from, catalogs, 2 * HOUR + 3000)).rejects.toThrow(
+  expect((await pointAtTime(from, catalogs, 1.5 * HOUR)).revision).toBe(5);
+  await expect(pointAtTime(from, catalogs, 2 * HOUR + 3000)).rejects.toThrow(
     "are 1970-01-01T02:00:00.000Z and 1970-01-01T02:00:04.000Z",
   );
 });
@@ -197,7 +197,7 @@ test.each([
 
 test("a time gets the users of the backup before it, although a later backup has the same revision", () => {
   const idle = catalog({ bases: [base(5, 1), base(5, 3)] });
-  expect([0, 2, 4].map((hour) => idle.bases.indexOf(baseFor(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
+  expect([0, 2, 4].map((hour) => idle.bases.indexOf(findBaseBackup(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
 });
 
 test("a time past the end names the last revision of the current data, in any order of the listing", async () => {
@@ -207,7 +207,7 @@ test("a time past the end names the last revision of the current data, in any or
     [replaced, current],
     [current, replaced],
   ])
-    await expect(pointAt({}, catalogs, 4 * HOUR)).rejects.toThrow(/03:00:00.000Z and revision 109$/);
+    await expect(pointAtTime({}, catalogs, 4 * HOUR)).rejects.toThrow(/03:00:00.000Z and revision 109$/);
 });
 
 test("the segments of a deleted cluster without backups do not make a revision ambiguous", async () => {

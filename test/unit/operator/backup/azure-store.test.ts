@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { AzureStore } from "../../../../operator/backup/azure-store.ts";
-import { sourceOf } from "../../../../operator/backup/object-store.ts";
+import { bytesSource } from "../../../../operator/backup/object-store.ts";
 import { openStore } from "../../../../operator/backup/open-store.ts";
 import { testWorld } from "../../../support/job-world.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
@@ -77,7 +77,7 @@ test.each([
       socket.destroy();
     } else refuse(response, 409, "BlobAlreadyExists");
   });
-  const outcome = await store.put("k", sourceOf(Buffer.from("hello"))).catch((error: unknown) => error);
+  const outcome = await store.put("k", bytesSource(Buffer.from("hello"))).catch((error: unknown) => error);
   expect(outcome).toMatchObject(isOwn ? { parts: 1 } : { fault: "AlreadyExists" });
 });
 

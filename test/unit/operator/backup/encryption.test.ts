@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
 import { encryptionKeys } from "../../../../operator/backup/encryption-keys.ts";
-import { jobErrorOf } from "../../../../operator/backup/job-error.ts";
+import { toJobError } from "../../../../operator/backup/job-error.ts";
 import { failedResult } from "../../../../operator/backup/job-result.ts";
 import { restoreFetch } from "../../../../operator/backup/restore-fetch.ts";
 import { takeBackup } from "../../../../operator/backup/take-backup.ts";
@@ -17,8 +17,8 @@ import { testWorld } from "../../../support/job-world.ts";
 import { snapshotMember } from "../../../support/snapshot-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
-const place = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
-const key = snapshotKey(place);
+const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
+const key = snapshotKey(location);
 
 /** A Secret's file with these identities. */
 function keyFileOf(...identities: readonly string[]): string {
@@ -30,7 +30,7 @@ function keyFileOf(...identities: readonly string[]): string {
 /** A store on a volume, and what can be done with it. */
 function fixture() {
   const [root, workFolder, data] = [tempFolder(), tempFolder(), tempFolder()];
-  const [store, world] = [new VolumeStore(nodeDisk, root), testWorld()];
+  const [store, dependencies] = [new VolumeStore(nodeDisk, root), testWorld()];
   const file = join(root, key);
   mkdirSync(dirname(file), { recursive: true });
   return {
@@ -39,9 +39,9 @@ function fixture() {
     data,
     take: async (keyFile?: string) => {
       const { source } = await snapshotMember();
-      return takeBackup({ place, endpoints: [source], store, keyFile, workFolder, world });
+      return takeBackup({ location, endpoints: [source], store, keyFile, workFolder, dependencies });
     },
-    verify: (keyFile?: string) => verifyBackup({ store, key, keyFile, workFolder, world }),
+    verify: (keyFile?: string) => verifyBackup({ store, key, keyFile, workFolder, dependencies }),
     restore: (keyFile?: string) =>
       restoreFetch({
         open: () => Promise.resolve(store),
@@ -50,7 +50,7 @@ function fixture() {
         dataFolder: data,
         clusterUid: "new",
         member: { name: "y-0", peerUrl: "http://y-0:2380" },
-        world,
+        dependencies,
       }),
   };
 }
@@ -112,7 +112,7 @@ test("the advice is not cut off behind a long key", async () => {
   const { encryptedFor = "" } = await take(keyFileOf(await generateHybridIdentity()));
   expect(encryptedFor.length).toBeGreaterThan(1500);
   const error: unknown = await verify().catch((reason: unknown) => reason);
-  expect(failedResult(jobErrorOf(error)).error).toMatchObject({
+  expect(failedResult(toJobError(error)).error).toMatchObject({
     code: "KeyNotFound",
     message: expect.stringMatching(/ for age1pq1.{20,40}….{8}: set the store's .+ that holds its key$/) as string,
   });
@@ -151,7 +151,7 @@ test("what is kept for a restore needs no key any more", async () => {
   writeFileSync(join(root, "a.age"), goldenFile("snapshots/keys100.db.age"));
   const keyFile = goldenPath("snapshots/keys100.key.txt");
   const store = new VolumeStore(nodeDisk, root);
-  await verifyBackup({ store, key: "a.age", keyFile, workFolder: "", keepFolder, world: testWorld() });
+  await verifyBackup({ store, key: "a.age", keyFile, workFolder: "", keepFolder, dependencies: testWorld() });
   expect(readdirSync(keepFolder)).toEqual(["a.age"]);
   expect(readFileSync(join(keepFolder, "a.age")).equals(goldenFile("snapshots/keys100.db"))).toBe(true);
 });

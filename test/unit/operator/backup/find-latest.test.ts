@@ -1,8 +1,8 @@
 import { utimesSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findLatest } from "../../../../operator/backup/find-latest.ts";
-import { sourceOf } from "../../../../operator/backup/object-store.ts";
+import { findLatestBackup } from "../../../../operator/backup/find-latest.ts";
+import { bytesSource } from "../../../../operator/backup/object-store.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
 import { manifestKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
 import { formatManifest } from "../../../../operator/types/manifest.ts";
@@ -19,7 +19,7 @@ async function storeOf(words: string): Promise<VolumeStore> {
   for (const word of words.split(" ").filter((each) => each !== "")) {
     const [, clusterUid = "", backup = "", hour = "", mark] = /^(\w+)\/([\w-]+)@(\d+)(.?)$/.exec(word) ?? [];
     const key = snapshotKey({ ...X, clusterUid, backup });
-    await store.put(key, sourceOf(new Uint8Array(8)));
+    await store.put(key, bytesSource(new Uint8Array(8)));
     const completedAt = `2026-11-01T${hour}:00:00.000Z`;
     utimesSync(join(root, key), new Date(completedAt), new Date(completedAt));
     const told = {
@@ -35,7 +35,7 @@ async function storeOf(words: string): Promise<VolumeStore> {
       uploadResult({ ...told, ...times, endpoint: mark === "*" ? "file:///data" : "e", hashKV: 1 }),
     );
     if (mark !== "!")
-      await store.put(manifestKey(key), sourceOf(new TextEncoder().encode(mark === "?" ? "{}" : manifest)));
+      await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(mark === "?" ? "{}" : manifest)));
   }
   return store;
 }
@@ -50,7 +50,7 @@ test.each([
   ["the newest one beside an older one that cannot be read", "u/a@02 u/b@01?", undefined, "a", []],
   ["the newest one of a cluster beside another cluster's that cannot be read", "u/a@01 v/b@02?", "u", "a", []],
 ])("finds %s", async (_, words, clusterUid, name, others) => {
-  const found = await findLatest(await storeOf(words), { ...X, clusterUid }, () => {});
+  const found = await findLatestBackup(await storeOf(words), { ...X, clusterUid }, () => {});
   expect({ name: found.manifest.backupName, others: found.others }).toEqual({ name, others });
 });
 
@@ -63,19 +63,19 @@ test.each([
   ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
 ])("says what to correct if there is none", async (words, clusterUid, sentence) => {
   const store = await storeOf(words);
-  await expect(findLatest(store, { ...X, clusterUid }, () => {})).rejects.toMatchObject({
+  await expect(findLatestBackup(store, { ...X, clusterUid }, () => {})).rejects.toMatchObject({
     code: "BackupNotFound",
     message: expect.stringMatching(sentence) as string,
   });
 });
 
 test("a newer backup that cannot be read is not passed over, and the refusal names the one before", async () => {
-  await expect(findLatest(await storeOf("u/a@01 u/b@02?"), X, () => {})).rejects.toThrow(
+  await expect(findLatestBackup(await storeOf("u/a@01 u/b@02?"), X, () => {})).rejects.toThrow(
     /the latest backup cannot be read: ns\/x\/u\/b\/manifest.json .* set source.snapshot.key to ns\/x\/u\/a\/snapshot.db/,
   );
 });
 
 test("every skipped backup is reported", async () => {
-  const { skipped } = await findLatest(await storeOf("u/a@02 u/b@01? u/c@03!"), X, () => {});
+  const { skipped } = await findLatestBackup(await storeOf("u/a@02 u/b@01? u/c@03!"), X, () => {});
   expect(skipped).toEqual([expect.stringContaining("u/b/manifest.json"), "ns/x/u/c/snapshot.db has no manifest"]);
 });

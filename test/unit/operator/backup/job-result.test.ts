@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { JobError, jobErrorOf } from "../../../../operator/backup/job-error.ts";
-import { exitCodeOf, failedResult, leaveResult } from "../../../../operator/backup/job-result.ts";
+import { JobError, toJobError } from "../../../../operator/backup/job-error.ts";
+import { exitCodeOf, failedResult, writeTerminationMessage } from "../../../../operator/backup/job-result.ts";
 import { parseJobResult } from "../../../../operator/types/job-result.ts";
 import { StoreError, type StoreFault } from "../../../../operator/backup/object-store.ts";
 import { SnapshotSourceError } from "../../../../operator/etcd/snapshot-source.ts";
@@ -31,7 +31,7 @@ test.each([
   [new TypeError("a bug"), "Unexpected", 1],
   ["no error at all", "Unexpected", 1],
 ] as const)("%o is a failure %s with exit code %i", (error, code, exitCode) => {
-  const failure = jobErrorOf(error);
+  const failure = toJobError(error);
   const result = failedResult(failure);
   expect(failure.code).toBe(code);
   expect(exitCodeOf(result)).toBe(exitCode);
@@ -43,7 +43,7 @@ test("the last words fit what kubelet keeps, and the controller reads them back"
   const path = join(tempFolder(), "termination-log");
   writeFileSync(path, "x".repeat(9000));
   const result = failedResult(new JobError("StoreRefused", `denied ${"…".repeat(5000)}`));
-  await leaveResult(nodeDisk, path, result);
+  await writeTerminationMessage(nodeDisk, path, result);
   const text = readFileSync(path, "utf8");
   expect(Buffer.byteLength(JSON.stringify(result)) + 1).toBe(Buffer.byteLength(text));
   expect(text.length).toBeLessThan(2000);
@@ -53,7 +53,7 @@ test("the last words fit what kubelet keeps, and the controller reads them back"
 
 test("outside of a pod there is no place for last words, and that is no failure", async () => {
   const path = join(tempFolder(), "not-there");
-  await leaveResult(nodeDisk, path, { ok: true, command: "backup-delete", key: "k" });
+  await writeTerminationMessage(nodeDisk, path, { ok: true, command: "backup-delete", key: "k" });
   expect(await nodeDisk.exists(path)).toBe(false);
 });
 

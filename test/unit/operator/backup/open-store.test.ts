@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { sourceOf } from "../../../../operator/backup/object-store.ts";
-import { openStore, uriOf } from "../../../../operator/backup/open-store.ts";
-import { mountedCredentials } from "../../../../operator/backup/s3-credentials.ts";
+import { bytesSource } from "../../../../operator/backup/object-store.ts";
+import { openStore, objectUri } from "../../../../operator/backup/open-store.ts";
+import { readMountedCredentials } from "../../../../operator/backup/s3-credentials.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { fakeS3 } from "../../../support/fake-s3.ts";
 import { testWorld } from "../../../support/job-world.ts";
@@ -30,8 +30,8 @@ test("a store is described as a person would find it", async () => {
   expect(await describe(flags)).toBe("bucket b at http://minio:9000 under team-a/");
   expect(await describe({ store: "s3://b" })).toBe("bucket b");
   expect(await describe({ store: "file:///backups/etcd" })).toBe("volume at /backups/etcd");
-  expect(uriOf(flags, "ns/x/snapshot.db")).toBe("s3://b/team-a/ns/x/snapshot.db");
-  expect(uriOf({ store: "file:///backups" }, "k")).toBe("file:///backups/k");
+  expect(objectUri(flags, "ns/x/snapshot.db")).toBe("s3://b/team-a/ns/x/snapshot.db");
+  expect(objectUri({ store: "file:///backups" }, "k")).toBe("file:///backups/k");
 });
 
 test("keys are read from the files of the Secret, whatever an editor has put at their ends", async () => {
@@ -64,7 +64,7 @@ test("a Secret that is made a few minutes after its store is waited for", async 
       for (const name of ["accessKeyId", "secretAccessKey"]) writeFileSync(join(folder, name), "late");
     },
   });
-  expect(await mountedCredentials(world, folder)).toEqual({ accessKeyId: "late", secretAccessKey: "late" });
+  expect(await readMountedCredentials(world, folder)).toEqual({ accessKeyId: "late", secretAccessKey: "late" });
   expect(world.lines).toEqual([`waiting for ${folder}: its Secret or ConfigMap does not exist yet`]);
 });
 
@@ -75,7 +75,7 @@ test("a private authority is trusted for the store that names it, and for no oth
   const flags = { store: "s3://b", s3Endpoint: fake.endpoint, s3ForcePathStyle: true, s3CredentialsFolder };
   const s3CaFile = join(mounted({ "ca.crt": readFileSync(authority.caFile, "utf8") }), "ca.crt");
   const trusting = await openStore({ ...flags, s3CaFile }, testWorld());
-  await trusting.put("k", sourceOf(Buffer.from("hello")));
+  await trusting.put("k", bytesSource(Buffer.from("hello")));
   expect(fake.objects.get("k")?.toString()).toBe("hello");
   const others = await openStore(flags, testWorld());
   await expect(others.head("k")).rejects.toMatchObject({

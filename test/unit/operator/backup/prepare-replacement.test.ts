@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
-import type { JobWorld } from "../../../../operator/backup/job-world.ts";
+import type { JobDependencies } from "../../../../operator/backup/job-world.ts";
 import { prepareReplacement } from "../../../../operator/backup/prepare-replacement.ts";
 import { restoreFetch } from "../../../../operator/backup/restore-fetch.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
@@ -29,13 +29,13 @@ beforeEach(() => {
   writeFileSync(join(store, KEY), goldenFile("snapshots/keys100.db"));
 });
 
-const optionsFor = (data: string, clusterUid: string, world: JobWorld, key = KEY) => ({
+const optionsFor = (data: string, clusterUid: string, dependencies: JobDependencies, key = KEY) => ({
   open: () => Promise.resolve(new VolumeStore(nodeDisk, store)),
   key,
   dataFolder: data,
   clusterUid,
   member: MEMBER,
-  world,
+  dependencies,
 });
 
 const prepare = (data: string, world = testWorld(), life = LIFE, key = KEY) =>

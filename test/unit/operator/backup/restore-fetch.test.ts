@@ -3,8 +3,8 @@ import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { manifestKey } from "../../../../operator/types/backup-layout.ts";
 import type { JobErrorCode } from "../../../../operator/types/job-error-code.ts";
-import { jobErrorOf } from "../../../../operator/backup/job-error.ts";
-import type { JobWorld } from "../../../../operator/backup/job-world.ts";
+import { toJobError } from "../../../../operator/backup/job-error.ts";
+import type { JobDependencies } from "../../../../operator/backup/job-world.ts";
 import { StoreError } from "../../../../operator/backup/object-store.ts";
 import { restoreFetch } from "../../../../operator/backup/restore-fetch.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
@@ -31,7 +31,10 @@ function fixture(content: Buffer | undefined = golden) {
     writeFileSync(join(root, name), bytes);
   };
   if (content) put(key, content);
-  const restore = (world: JobWorld = testWorld(), more: { sha256?: string; key?: string; clusterUid?: string } = {}) =>
+  const restore = (
+    dependencies: JobDependencies = testWorld(),
+    more: { sha256?: string; key?: string; clusterUid?: string } = {},
+  ) =>
     restoreFetch({
       open: () => {
         opened++;
@@ -41,7 +44,7 @@ function fixture(content: Buffer | undefined = golden) {
       dataFolder: data,
       clusterUid: pod.clusterUid,
       member,
-      world,
+      dependencies,
       ...more,
     });
   return { root, data, put, restore, opened: () => opened };
@@ -99,7 +102,7 @@ interface Refusal {
   readonly content?: Buffer | undefined;
   readonly manifest?: string;
   readonly more?: { readonly sha256?: string; readonly key?: string };
-  readonly world?: Partial<JobWorld>;
+  readonly world?: Partial<JobDependencies>;
   readonly code: JobErrorCode;
   readonly sentence: RegExp;
 }
@@ -179,7 +182,7 @@ test.each(refusals)("a snapshot $what is refused with a sentence, and the volume
   if (refusal.manifest !== undefined) put(manifestKey(key), refusal.manifest);
   const error = await restore(testWorld(refusal.world), refusal.more).then(
     () => undefined,
-    (reason: unknown) => jobErrorOf(reason),
+    (reason: unknown) => toJobError(reason),
   );
   expect(error?.code).toBe(refusal.code);
   expect(error?.message).toMatch(refusal.sentence);
@@ -199,7 +202,7 @@ test("a store that is down leaves the volume as it was", async () => {
     dataFolder: data,
     clusterUid: "new-uid",
     member,
-    world: testWorld(),
+    dependencies: testWorld(),
   });
   await expect(restoring).rejects.toThrow("nobody listens");
   expect(readdirSync(data)).toEqual([]);

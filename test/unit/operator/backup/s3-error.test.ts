@@ -1,9 +1,9 @@
 import { S3ServiceException } from "@aws-sdk/client-s3";
 import { expect, test } from "vitest";
 import { StoreError, type StoreFault } from "../../../../operator/backup/object-store.ts";
-import { storeErrorOf } from "../../../../operator/backup/s3-error.ts";
+import { s3StoreError } from "../../../../operator/backup/s3-error.ts";
 
-const about = { description: "bucket b at http://s3:9000", doing: "reading k" };
+const about = { description: "bucket b at http://s3:9000", operation: "reading k" };
 
 function answer(name: string, httpStatusCode: number, message = "said the server"): Error {
   return new S3ServiceException({ name, message, $fault: "client", $metadata: { httpStatusCode } });
@@ -55,7 +55,7 @@ const table: readonly (readonly [what: string, Error, StoreFault])[] = [
 ];
 
 test.each(table)("%s: %3$s", (_what, error, fault) => {
-  const read = storeErrorOf(error, about);
+  const read = s3StoreError(error, about);
   expect(read).toBeInstanceOf(StoreError);
   expect(read).toMatchObject({ fault, cause: error });
   expect((read as StoreError).message).toMatch(/^bucket b at http:\/\/s3:9000: reading k failed \(.+\); .+$/);
@@ -63,11 +63,11 @@ test.each(table)("%s: %3$s", (_what, error, fault) => {
 
 test("the sentence has the server's word and what to do", () => {
   const refusal = answer("InvalidAccessKeyId", 403, "The key id does not exist.");
-  expect(storeErrorOf(refusal, about)).toHaveProperty(
+  expect(s3StoreError(refusal, about)).toHaveProperty(
     "message",
     "bucket b at http://s3:9000: reading k failed (InvalidAccessKeyId: The key id does not exist.); check the credentials in the store's Secret, or the role of its ServiceAccount",
   );
-  expect(storeErrorOf(answer("NotFound", 404, "UnknownError"), about)).toHaveProperty(
+  expect(s3StoreError(answer("NotFound", 404, "UnknownError"), about)).toHaveProperty(
     "message",
     "bucket b at http://s3:9000: reading k failed (NotFound); correct the key, or use another backup",
   );
@@ -75,6 +75,6 @@ test("the sentence has the server's word and what to do", () => {
 
 test("a bug is no failure of the store", () => {
   const bug = new TypeError("undefined is not a function");
-  expect(storeErrorOf(bug, about)).toBe(bug);
-  expect(storeErrorOf("text", about)).toBe("text");
+  expect(s3StoreError(bug, about)).toBe(bug);
+  expect(s3StoreError("text", about)).toBe("text");
 });

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { sourceOf, type ObjectSource } from "../../../../operator/backup/object-store.ts";
+import { bytesSource, type ObjectSource } from "../../../../operator/backup/object-store.ts";
 import { S3Store, type S3Options } from "../../../../operator/backup/s3-store.ts";
 import { partBytesFor } from "../../../../operator/backup/upload-parts.ts";
 import { fakeS3, type FakeS3 } from "../../../support/fake-s3.ts";
@@ -44,7 +44,7 @@ const operations = (fake: FakeS3): string[] => fake.requests.map(({ operation })
 test("a small object goes in one request, on the condition that there is none", async () => {
   const fake = await fakeS3();
   const { store } = storeOf(fake);
-  expect(await store.put("a/b", sourceOf(Buffer.from("hello")))).toEqual({ parts: 1 });
+  expect(await store.put("a/b", bytesSource(Buffer.from("hello")))).toEqual({ parts: 1 });
   expect(fake.objects.get("a/b")?.toString()).toBe("hello");
   expect(operations(fake)).toEqual(["GetObject", "PutObject"]);
   expect(fake.requests.at(-1)?.ifNoneMatch).toBe("*");
@@ -91,7 +91,7 @@ test("a small object whose answer is lost is found to be done", async () => {
   const fake = await fakeS3(({ operation, attempt }) =>
     operation === "PutObject" && attempt === 1 ? "cutAfter" : undefined,
   );
-  await storeOf(fake).store.put("a", sourceOf(Buffer.from("hello")));
+  await storeOf(fake).store.put("a", bytesSource(Buffer.from("hello")));
   expect(fake.objects.get("a")?.toString()).toBe("hello");
 });
 
@@ -126,7 +126,7 @@ test("nothing is overwritten, and nothing is sent for it", async () => {
 });
 
 test.each([
-  ["a small object", sourceOf(Buffer.from("second"))],
+  ["a small object", bytesSource(Buffer.from("second"))],
   ["a large one", bigSource],
 ])("%s that somebody else puts meanwhile stays as it is", async (_what, source) => {
   const fake: FakeS3 = await fakeS3(({ operation }) => {
@@ -138,7 +138,7 @@ test.each([
 });
 
 test.each([
-  ["PutObject", sourceOf(Buffer.from("hello"))],
+  ["PutObject", bytesSource(Buffer.from("hello"))],
   ["CompleteMultipartUpload", bigSource],
 ])("a server that does not know the condition of %s is asked without it", async (conditional, source) => {
   const fake = await fakeS3(({ operation, ifNoneMatch }) =>

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ChangedKeys } from "../../../../server/snapshot/changed-keys.ts";
-import { snapshotFacts } from "../../../../operator/backup/snapshot-facts.ts";
+import { readSnapshotFacts } from "../../../../operator/backup/snapshot-facts.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { HashKv, KeepSet } from "../../../../server/mvcc/hash.ts";
 import { encodeRecord, encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
@@ -24,7 +24,7 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
     const golden = JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as Golden;
     const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
     const { etcdHashKV, etcdutlStatus } = golden;
-    const facts = await snapshotFacts(file);
+    const facts = await readSnapshotFacts(file);
     await file.close();
     expect(facts).toMatchObject({
       revision: etcdHashKV.hash_revision,
@@ -121,7 +121,7 @@ test("HashKV of a snapshot is that of the definition, with compactions done, und
       const path = join(folder, `${String(run++)}.db`);
       await writeDatabase(nodeDisk, path, ETCD_BUCKETS, () => slicesOf([...left.map(encoded), ...meta]));
       const file = await nodeDisk.open(path, "read");
-      const facts = await snapshotFacts(file);
+      const facts = await readSnapshotFacts(file);
       await file.close();
       const revision = Math.max(1, left.at(-1)?.main ?? 0, scheduled, finished);
       expect(facts).toMatchObject({
@@ -156,7 +156,7 @@ test("a file that is no snapshot is refused", async () => {
   const path = join(tempFolder(), "db");
   await writeDatabase(nodeDisk, path, ["key"], () => slicesOf([]));
   const file = await nodeDisk.open(path, "read");
-  await expect(snapshotFacts(file)).rejects.toThrow("it has no meta bucket");
+  await expect(readSnapshotFacts(file)).rejects.toThrow("it has no meta bucket");
   await file.close();
 });
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { StallWatch } from "../../../../operator/backup/stall-watch.ts";
+import { StallWatchdog } from "../../../../operator/backup/stall-watch.ts";
 import { testWorld } from "../../../support/job-world.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
@@ -10,9 +10,9 @@ test("a Job runs as long as it moves data, and stalls after 15 minutes without a
   const clock = new ManualClock();
   const stalls: string[] = [];
   const given = testWorld({ openMemberStore: () => Promise.resolve(new MemoryStore()) });
-  const { world } = new StallWatch(given, clock, ({ code }) => void stalls.push(code));
-  const file = await world.disk.open(join(tempFolder(), "snapshot.db"), "create");
-  const store = await world.openMemberStore("");
+  const { dependencies } = new StallWatchdog(given, clock, ({ code }) => void stalls.push(code));
+  const file = await dependencies.disk.open(join(tempFolder(), "snapshot.db"), "create");
+  const store = await dependencies.openMemberStore("");
   const byte = Uint8Array.of(1);
   for (const work of [
     () => file.write([byte], 0),

@@ -4,7 +4,7 @@ import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { sourceOf } from "../../../../operator/backup/object-store.ts";
+import { bytesSource } from "../../../../operator/backup/object-store.ts";
 import { openStore, type StoreFlags } from "../../../../operator/backup/open-store.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { fakeS3 } from "../../../support/fake-s3.ts";
@@ -69,7 +69,7 @@ async function fixture({ hasTls = true, password = PASSWORD } = {}) {
 async function put(flags: StoreFlags, bytes = Buffer.from("hello")): Promise<void> {
   const store = await openStore(flags, testWorld({ pause: () => Promise.resolve() }));
   onTestFinished(() => store.close());
-  await store.put("k", sourceOf(bytes));
+  await store.put("k", bytesSource(bytes));
 }
 
 test.each([true, false])("a large upload goes through the proxy (TLS: %s)", async (hasTls) => {

@@ -16,8 +16,8 @@ import { snapshotMember as member } from "../../../support/snapshot-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 const golden = Buffer.from(goldenFile("snapshots/keys100.db"));
-const place = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
-const key = snapshotKey(place);
+const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
+const key = snapshotKey(location);
 
 function fixture() {
   const [root, workFolder] = [tempFolder(), tempFolder()];
@@ -32,9 +32,9 @@ function filesBelow(folder: string): string[] {
 }
 
 test("a backup is the snapshot as it was sent, and a manifest of what is in it", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const { source } = await member();
-  const manifest = await takeBackup({ place, endpoints: [source], store, workFolder, world });
+  const manifest = await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
   expect(manifest).toEqual({
     formatVersion: 1,
     namespace: "ns",
@@ -68,9 +68,9 @@ test("a backup is the snapshot as it was sent, and a manifest of what is in it",
 });
 
 test("a Job that is run again after it was done asks nobody and changes nothing", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const fake = await member();
-  const options = { place, endpoints: [fake.source], store, workFolder, world };
+  const options = { location, endpoints: [fake.source], store, workFolder, dependencies };
   const first = await takeBackup(options);
   const calls = fake.calls.length;
   writeFileSync(join(root, key), "changed behind its back");
@@ -80,9 +80,9 @@ test("a Job that is run again after it was done asks nobody and changes nothing"
 });
 
 test("what another EtcdBackup of that name has stored is neither taken for its own nor touched", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const { source } = await member();
-  const options = { place, endpoints: [source], store, workFolder, world };
+  const options = { location, endpoints: [source], store, workFolder, dependencies };
   const first = await takeBackup({ ...options, backupUid: "first" });
   expect(await takeBackup({ ...options, backupUid: "first" })).toEqual(first);
   const stored = readFileSync(join(root, manifestKey(key)), "utf8");
@@ -94,30 +94,36 @@ test("what another EtcdBackup of that name has stored is neither taken for its o
 });
 
 test("a snapshot without a manifest, which a killed Job left, is no backup: it is taken again", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   mkdirSync(dirname(join(root, key)), { recursive: true });
   writeFileSync(join(root, key), "left by a killed Job");
   const { source } = await member();
-  await takeBackup({ place, endpoints: [source], store, workFolder, world });
+  await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
   expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
 });
 
 test("when the best member breaks off or sends damaged bytes, the next one is asked", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const flipped = Buffer.from(golden);
   flipped[20_000]! ^= 1;
   const members = [await member(golden, true, 4n), await member(flipped, false, 3n), await member(golden, false, 2n)];
   const endpoints = members.map(({ source }) => source);
-  const manifest = await takeBackup({ place, endpoints, store, workFolder, world });
+  const manifest = await takeBackup({ location, endpoints, store, workFolder, dependencies });
   expect(manifest.memberID).toBe("2");
   expect(members.map(({ calls }) => calls.includes("Snapshot"))).toEqual([true, true, true]);
   expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
 });
 
 test("when no member can send one, nothing gets to the store", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const members = [await member(golden, true), await member(golden.subarray(0, 30_000), false)];
-  const taken = takeBackup({ place, endpoints: members.map(({ source }) => source), store, workFolder, world });
+  const taken = takeBackup({
+    location,
+    endpoints: members.map(({ source }) => source),
+    store,
+    workFolder,
+    dependencies,
+  });
   await expect(taken).rejects.toMatchObject({
     code: "NoHealthyMember",
     message: expect.stringMatching(/was interrupted after 53280 bytes.*; .*it is truncated at 30000 bytes/) as string,
@@ -126,12 +132,12 @@ test("when no member can send one, nothing gets to the store", async () => {
 });
 
 test("a snapshot whose hash is right and whose pages are not is never stored", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const { createHash } = await import("node:crypto");
   const database = Buffer.from(golden.subarray(0, -32));
   database.fill(0, 8192, 24_576);
   const { source } = await member(Buffer.concat([database, createHash("sha256").update(database).digest()]));
-  await expect(takeBackup({ place, endpoints: [source], store, workFolder, world })).rejects.toMatchObject({
+  await expect(takeBackup({ location, endpoints: [source], store, workFolder, dependencies })).rejects.toMatchObject({
     code: "NoHealthyMember",
     message: expect.stringContaining("is corrupt: ") as string,
   });
@@ -139,7 +145,7 @@ test("a snapshot whose hash is right and whose pages are not is never stored", a
 });
 
 test("a store that gives back other bytes than it was given has no backup: no manifest is written", async () => {
-  const { root, workFolder, world } = fixture();
+  const { root, workFolder, world: dependencies } = fixture();
   const inner = new VolumeStore(nodeDisk, root);
   const store: ObjectStore = {
     description: "a bad disk",
@@ -155,7 +161,7 @@ test("a store that gives back other bytes than it was given has no backup: no ma
     },
   };
   const { source } = await member();
-  await expect(takeBackup({ place, endpoints: [source], store, workFolder, world })).rejects.toMatchObject({
+  await expect(takeBackup({ location, endpoints: [source], store, workFolder, dependencies })).rejects.toMatchObject({
     code: "Damaged",
     message: expect.stringMatching(
       /^ns\/x\/uid\/nightly\/snapshot.db in a bad disk is corrupt: its SHA-256 is/,
@@ -166,9 +172,9 @@ test("a store that gives back other bytes than it was given has no backup: no ma
 });
 
 test("members of another cluster than the one meant are not backed up", async () => {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const { source } = await member();
-  const options = { place, endpoints: [source], store, workFolder, world };
+  const options = { location, endpoints: [source], store, workFolder, dependencies };
   await expect(takeBackup({ ...options, clusterId: "8" })).rejects.toMatchObject({
     code: "Foreign",
     message: expect.stringContaining("the members belong to cluster 9, expected 8") as string,
@@ -180,8 +186,10 @@ test("members of another cluster than the one meant are not backed up", async ()
 test("a pod without room for the snapshot says so before it takes one", async () => {
   const { root, workFolder, store } = fixture();
   const fake = await member();
-  const world = testWorld({ freeBytes: () => Promise.resolve(1000) });
-  await expect(takeBackup({ place, endpoints: [fake.source], store, workFolder, world })).rejects.toMatchObject({
+  const dependencies = testWorld({ freeBytes: () => Promise.resolve(1000) });
+  await expect(
+    takeBackup({ location, endpoints: [fake.source], store, workFolder, dependencies }),
+  ).rejects.toMatchObject({
     code: "NoSpace",
     message: expect.stringContaining("1000 bytes are free") as string,
   });
@@ -190,16 +198,16 @@ test("a pod without room for the snapshot says so before it takes one", async ()
 });
 
 async function storedBackup() {
-  const { root, workFolder, store, world } = fixture();
+  const { root, workFolder, store, world: dependencies } = fixture();
   const { source } = await member();
-  const manifest = await takeBackup({ place, endpoints: [source], store, workFolder, world });
-  return { root, workFolder, store, world, manifest };
+  const manifest = await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
+  return { root, workFolder, store, world: dependencies, manifest };
 }
 
 test("an intact backup is verified, also without its manifest", async () => {
-  const { root, workFolder, store, world, manifest } = await storedBackup();
+  const { root, workFolder, store, world: dependencies, manifest } = await storedBackup();
   const { sha256, revision } = manifest;
-  const options = { store, key, workFolder, world };
+  const options = { store, key, workFolder, dependencies };
   expect(await verifyBackup(options)).toMatchObject({ sha256, facts: { revision }, manifest });
   expect(await verifyBackup({ ...options, sha256 })).toMatchObject({ sha256, manifest });
   await nodeDisk.remove(join(root, manifestKey(key)));
@@ -211,11 +219,11 @@ test.each([
   ["a flipped byte", (bytes: Buffer) => (bytes[9000]! ^= 1), "Damaged", "its SHA-256 is"],
   ["a missing end", undefined, "Damaged", "its SHA-256 is"],
 ] as const)("a backup with %s is not verified", async (_what, damage, code, reason) => {
-  const { root, workFolder, store, world } = await storedBackup();
+  const { root, workFolder, store, world: dependencies } = await storedBackup();
   const bytes = Buffer.from(golden);
   damage?.(bytes);
   writeFileSync(join(root, key), damage ? bytes : bytes.subarray(0, 40_000));
-  await expect(verifyBackup({ store, key, workFolder, world })).rejects.toMatchObject({
+  await expect(verifyBackup({ store, key, workFolder, dependencies })).rejects.toMatchObject({
     code,
     message: expect.stringContaining(reason) as string,
   });
@@ -223,14 +231,14 @@ test.each([
 });
 
 test("a manifest that says other things than the snapshot is found out", async () => {
-  const { root, workFolder, store, world, manifest } = await storedBackup();
+  const { root, workFolder, store, world: dependencies, manifest } = await storedBackup();
   for (const [name, value, fact] of [
     ["hashKV", 1, "hashKv"],
     ["revision", 15, "revision"],
     ["raftTerm", 99, "raftTerm"],
   ] as const) {
     writeFileSync(join(root, manifestKey(key)), JSON.stringify({ ...manifest, [name]: value }));
-    await expect(verifyBackup({ store, key, workFolder, world })).rejects.toMatchObject({
+    await expect(verifyBackup({ store, key, workFolder, dependencies })).rejects.toMatchObject({
       code: "Damaged",
       message: expect.stringContaining(`its ${fact} is ${String(manifest[name])}, expected ${String(value)}`) as string,
     });
@@ -254,9 +262,9 @@ test.each([
   ],
   ["is another one", async () => undefined, { sha256: "0".repeat(64) }, "Foreign", "is a different backup"],
 ] as const)("a backup that %s is not verified", async (_what, change, wanted, code, reason) => {
-  const { root, workFolder, store, world } = await storedBackup();
+  const { root, workFolder, store, world: dependencies } = await storedBackup();
   await change(root);
-  await expect(verifyBackup({ store, key, workFolder, world, ...wanted })).rejects.toMatchObject({
+  await expect(verifyBackup({ store, key, workFolder, dependencies, ...wanted })).rejects.toMatchObject({
     code,
     message: expect.stringContaining(reason) as string,
   });

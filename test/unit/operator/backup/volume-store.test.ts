@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { sourceOf, type ObjectSource, type StoredObject } from "../../../../operator/backup/object-store.ts";
+import { bytesSource, type ObjectSource, type StoredObject } from "../../../../operator/backup/object-store.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
@@ -24,9 +24,9 @@ function fixture() {
 
 test("what was put is read in ranges, found, listed and deleted", async () => {
   const { root, store } = fixture();
-  await store.put("ns/x/uid/nightly/snapshot.db", sourceOf(bytes("0123456789")));
-  await store.put("ns/x/uid/nightly/manifest.json", sourceOf(bytes("{}")));
-  await store.put("ns/y/uid/nightly/manifest.json", sourceOf(bytes("")));
+  await store.put("ns/x/uid/nightly/snapshot.db", bytesSource(bytes("0123456789")));
+  await store.put("ns/x/uid/nightly/manifest.json", bytesSource(bytes("{}")));
+  await store.put("ns/y/uid/nightly/manifest.json", bytesSource(bytes("")));
   expect(readFileSync(join(root, "ns/x/uid/nightly/snapshot.db"), "utf8")).toBe("0123456789");
   expect(await store.read("ns/x/uid/nightly/snapshot.db", 3, 4)).toEqual(bytes("3456"));
   expect(await store.head("ns/x/uid/nightly/snapshot.db")).toEqual({ key: "ns/x/uid/nightly/snapshot.db", size: 10 });
@@ -46,14 +46,14 @@ test("what was put is read in ranges, found, listed and deleted", async () => {
 test("an object larger than the buffer is copied whole", async () => {
   const { store } = fixture();
   const content = new Uint8Array(9 * 1024 * 1024 + 17).map((_, at) => at % 253);
-  await store.put("big", sourceOf(content));
+  await store.put("big", bytesSource(content));
   expect(Buffer.from(await store.read("big", 0, content.length)).equals(content)).toBe(true);
 });
 
 test("nothing is overwritten", async () => {
   const { store } = fixture();
-  await store.put("a/b", sourceOf(bytes("first")));
-  await expect(store.put("a/b", sourceOf(bytes("second")))).rejects.toMatchObject({ fault: "AlreadyExists" });
+  await store.put("a/b", bytesSource(bytes("first")));
+  await expect(store.put("a/b", bytesSource(bytes("second")))).rejects.toMatchObject({ fault: "AlreadyExists" });
   expect(await store.read("a/b", 0, 5)).toEqual(bytes("first"));
 });
 
@@ -74,7 +74,7 @@ test("what a killed pod left half written is neither listed nor in the way", asy
   mkdirSync(join(root, "lost+found"), { mode: 0 });
   writeFileSync(join(root, "a/b.part"), "half");
   expect(await listed(store, "")).toEqual([]);
-  await store.put("a/b", sourceOf(bytes("whole")));
+  await store.put("a/b", bytesSource(bytes("whole")));
   expect(await listed(store, "")).toEqual([{ key: "a/b", size: 5 }]);
   expect(readdirSync(join(root, "a"))).toEqual(["b"]);
   chmodSync(join(root, "lost+found"), 0o700);
@@ -105,7 +105,7 @@ test("the data are synced before they have their name, and the name after", asyn
       await nodeDisk.syncFolder(path);
     },
   };
-  await new VolumeStore(disk, root).put("a/b", sourceOf(bytes("x")));
+  await new VolumeStore(disk, root).put("a/b", bytesSource(bytes("x")));
   expect(calls).toEqual(["sync ", "datasync", "rename", "sync /a"]);
 });
 
@@ -114,7 +114,7 @@ test.each(["../outside", "a/../../outside", "/etc/passwd", "a//b", "", ".", "a/.
   async (key) => {
     const { store } = fixture();
     const refusal = { fault: "Invalid", message: expect.stringContaining("is not a path within the volume") as string };
-    await expect(store.put(key, sourceOf(bytes("x")))).rejects.toMatchObject(refusal);
+    await expect(store.put(key, bytesSource(bytes("x")))).rejects.toMatchObject(refusal);
     await expect(store.read(key, 0, 1)).rejects.toMatchObject(refusal);
     await expect(store.delete(key)).rejects.toMatchObject(refusal);
   },
@@ -124,7 +124,7 @@ test("a volume that is not mounted is said to be so, and nothing is written wher
   const root = join(tempFolder(), "not-there");
   const store = new VolumeStore(nodeDisk, root);
   const refusal = { fault: "Invalid", message: expect.stringContaining("mount the store's PVC") as string };
-  await expect(store.put("a", sourceOf(bytes("x")))).rejects.toMatchObject(refusal);
+  await expect(store.put("a", bytesSource(bytes("x")))).rejects.toMatchObject(refusal);
   await expect(store.head("a")).rejects.toMatchObject(refusal);
   await expect(listed(store, "")).rejects.toMatchObject(refusal);
   expect(await nodeDisk.exists(root)).toBe(false);
@@ -142,7 +142,7 @@ test.each([
     ...nodeDisk,
     makeFolder: (path) => Promise.reject(new DiskError("make folder", path, Object.assign(new Error(code), { code }))),
   };
-  await expect(new VolumeStore(disk, root).put("a/b", sourceOf(bytes("x")))).rejects.toMatchObject({
+  await expect(new VolumeStore(disk, root).put("a/b", bytesSource(bytes("x")))).rejects.toMatchObject({
     fault,
     message: expect.stringMatching(
       new RegExp(`^volume at .*: writing a/b failed \\(.*${code}\\); ${advice}$`),

@@ -4,7 +4,7 @@ import { createServer as createSilentServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { openStore, type StoreFlags } from "../../../../operator/backup/open-store.ts";
-import { storeErrorOf } from "../../../../operator/backup/s3-error.ts";
+import { s3StoreError } from "../../../../operator/backup/s3-error.ts";
 import { tokenCredentials } from "../../../../operator/backup/token-credentials.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
@@ -91,10 +91,10 @@ test("an STS server that takes a connection and stays silent is given up soon, a
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void silent.close());
   const stsEndpoint = `http://127.0.0.1:${String((silent.address() as AddressInfo).port)}`;
-  const error: unknown = await tokenCredentials(nodeDisk, { stsEndpoint, tokenFile, silenceMs: 500 })().catch(
+  const error: unknown = await tokenCredentials(nodeDisk, { stsEndpoint, tokenFile, timeoutMs: 500 })().catch(
     (reason: unknown) => reason,
   );
-  expect(storeErrorOf(error, { description: "bucket b", doing: "looking for k" })).toMatchObject({
+  expect(s3StoreError(error, { description: "bucket b", operation: "looking for k" })).toMatchObject({
     fault: "Unavailable",
     message: expect.stringContaining(`${stsEndpoint} returned no credentials: `) as string,
   });

@@ -3,17 +3,21 @@ import { connect, createServer, type TLSSocket } from "node:tls";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { copyOf, givenFlaw, isCopyOf } from "../../../../operator/certificates/given-authority.ts";
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { judgeCertificate } from "../../../../operator/certificates/judge-certificate.ts";
 import {
-  certificateIn,
+  copyProvidedCA,
+  validateProvidedCA,
+  isCopyOfProvidedCA,
+} from "../../../../operator/certificates/given-authority.ts";
+import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
+import { evaluateCertificate } from "../../../../operator/certificates/judge-certificate.ts";
+import {
+  secretCertificate,
   secretData,
   secretText,
-  trustedIn,
+  secretTrustedCAs,
   type SecretData,
 } from "../../../../operator/certificates/secret-data.ts";
-import { clusterCertificates, type WantedCertificate } from "../../../../operator/resources/cluster-certificates.ts";
+import { clusterCertificates, type DesiredCertificate } from "../../../../operator/resources/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../../../operator/types/names.ts";
 import { issueCertificate, type CertificateRequest } from "../../../../server/host/x509/issue-certificate.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
@@ -29,40 +33,40 @@ import {
 const DAY_MS = 86_400_000;
 const NOW_MS = Date.now();
 
-const wanted = (purpose: CertificatePurpose, cluster = etcdCluster()): WantedCertificate => {
+const wanted = (purpose: CertificatePurpose, cluster = etcdCluster()): DesiredCertificate => {
   const found = clusterCertificates(cluster).find((each) => each.purpose === purpose);
   if (!found) throw new Error(`no certificate for ${purpose}`);
   return found;
 };
-const issue = (purpose: CertificatePurpose, authority?: SecretData, former?: SecretData, nowMs = NOW_MS) =>
-  issueSecret(wanted(purpose), { authority, former, nowMs });
+const issue = (purpose: CertificatePurpose, caSecret?: SecretData, former?: SecretData, nowMs = NOW_MS) =>
+  issueSecret(wanted(purpose), { caSecret, former, nowMs });
 
-let authority: SecretData;
+let caSecret: SecretData;
 let members: SecretData;
 let connection: SecretData;
 
 beforeAll(async () => {
-  authority = await issue("Authority");
-  members = await issue("Members", authority);
-  connection = await issue("Connection", authority);
+  caSecret = await issue("Authority");
+  members = await issue("Members", caSecret);
+  connection = await issue("Connection", caSecret);
 });
 
 const judge = (
   data: SecretData,
-  want: WantedCertificate,
+  want: DesiredCertificate,
   state: { readonly by?: SecretData; readonly nowMs?: number } = {},
-) => judgeCertificate(data, want, { authority: state.by ?? authority, nowMs: state.nowMs ?? NOW_MS });
-const flawOf = (...args: Parameters<typeof judge>) => judge(...args)?.flaw;
-const trusted = (data: SecretData) => trustedIn(data).map(({ fingerprint256 }) => fingerprint256);
-const fingerprint = (data: SecretData) => certificateIn(data)?.fingerprint256;
+) => evaluateCertificate(data, want, { caSecret: state.by ?? caSecret, nowMs: state.nowMs ?? NOW_MS });
+const flawOf = (...args: Parameters<typeof judge>) => judge(...args)?.problem;
+const trusted = (data: SecretData) => secretTrustedCAs(data).map(({ fingerprint256 }) => fingerprint256);
+const fingerprint = (data: SecretData) => secretCertificate(data)?.fingerprint256;
 
 test("what was just made is as it should be", () => {
   for (const [data, purpose] of [
-    [authority, "Authority"],
+    [caSecret, "Authority"],
     [members, "Members"],
     [connection, "Connection"],
   ] as const)
-    expect(judge(data, wanted(purpose))).toMatchObject({ flaw: undefined, isWellInformed: true });
+    expect(judge(data, wanted(purpose))).toMatchObject({ problem: undefined, hasCurrentBundle: true });
   expect(secretText(connection, "endpoints")).toBe("https://x-client.ns.svc:2379");
 });
 
@@ -72,10 +76,10 @@ test("a certificate is renewed after two thirds of its life", () => {
 });
 
 test("an authority has a successor before a certificate has to end with it", async () => {
-  expect(flawOf(authority, wanted("Authority"), { nowMs: NOW_MS + 3284 * DAY_MS })).toBeUndefined();
-  expect(flawOf(authority, wanted("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is due for renewal");
-  const last = await issue("Members", authority, undefined, NOW_MS + 3284 * DAY_MS);
-  const lifeMs = Number(certificateIn(last)?.validToDate) - Number(certificateIn(last)?.validFromDate);
+  expect(flawOf(caSecret, wanted("Authority"), { nowMs: NOW_MS + 3284 * DAY_MS })).toBeUndefined();
+  expect(flawOf(caSecret, wanted("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is due for renewal");
+  const last = await issue("Members", caSecret, undefined, NOW_MS + 3284 * DAY_MS);
+  const lifeMs = Number(secretCertificate(last)?.validToDate) - Number(secretCertificate(last)?.validFromDate);
   expect(lifeMs).toBeGreaterThan(364 * DAY_MS);
 });
 
@@ -83,35 +87,38 @@ test("it is made anew for other names, and when its Secret was damaged", async (
   const names = ["etcd.example.com", "2001:DB8::1", "::ffff:192.0.2.1", "db::no::address"];
   const named = wanted("Members", etcdCluster({ tls: { mode: "Optional", names } }));
   expect(flawOf(members, named)).toBe("it does not cover all required hosts");
-  expect(flawOf(await issueSecret(named, { authority, former: members, nowMs: NOW_MS }), named)).toBeUndefined();
+  expect(flawOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), named)).toBeUndefined();
   const fewer = wanted("Members", etcdCluster({ tls: { mode: "Optional", names: names.slice(1) } }));
-  expect(flawOf(await issueSecret(named, { authority, former: members, nowMs: NOW_MS }), fewer)).toBeUndefined();
+  expect(flawOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), fewer)).toBeUndefined();
   const damaged = (part: SecretData) => flawOf({ ...members, ...part }, wanted("Members"));
   expect(damaged({ "tls.key": connection["tls.key"] })).toBe("the private key does not match the certificate");
   expect(damaged({ "tls.key": "" })).toBe("the private key cannot be parsed");
   expect(damaged({ "ca.crt": "" })).toBe("it is not signed by a CA in its ca.crt");
   expect(flawOf(connection, wanted("Operator"))).toBe("its subject does not match");
-  expect(judge({ ...connection, endpoints: "" }, wanted("Connection"))?.isWellInformed).toBe(false);
+  expect(judge({ ...connection, endpoints: "" }, wanted("Connection"))?.hasCurrentBundle).toBe(false);
   expect(judge({}, wanted("Members"))).toBeUndefined();
   expect(flawOf(members, wanted("Authority"))).toBe("it cannot sign certificates");
 });
 
 test("after a change of authority all trust both before anybody has a certificate of the new one", async () => {
   const next = await issue("Authority");
-  expect(judge(members, wanted("Members"), { by: next })).toMatchObject({ flaw: undefined, isWellInformed: false });
+  expect(judge(members, wanted("Members"), { by: next })).toMatchObject({
+    problem: undefined,
+    hasCurrentBundle: false,
+  });
   const told = await issue("Members", next, members);
   expect(fingerprint(told)).toBe(fingerprint(members));
-  expect(trusted(told)).toEqual([fingerprint(next), fingerprint(authority)]);
+  expect(trusted(told)).toEqual([fingerprint(next), fingerprint(caSecret)]);
   const renewed = await issue("Members", next, told, NOW_MS + 250 * DAY_MS);
-  expect(certificateIn(renewed)?.issuer).toBe(certificateIn(next)?.subject);
-  expect(trusted(renewed)).toEqual([fingerprint(next), fingerprint(authority)]);
+  expect(secretCertificate(renewed)?.issuer).toBe(secretCertificate(next)?.subject);
+  expect(trusted(renewed)).toEqual([fingerprint(next), fingerprint(caSecret)]);
   const lost = await issueSecret(wanted("Operator"), {
-    authority: next,
+    caSecret: next,
     former: undefined,
     others: [told],
     nowMs: NOW_MS,
   });
-  expect(trusted(lost)).toEqual([fingerprint(next), fingerprint(authority)]);
+  expect(trusted(lost)).toEqual([fingerprint(next), fingerprint(caSecret)]);
 });
 
 test("a former authority is trusted as long as anybody has a certificate of it, however often names change", async () => {
@@ -120,12 +127,12 @@ test("a former authority is trusted as long as anybody has a certificate of it, 
   let current = await issue("Members", next, members);
   for (const name of ["a.example", "b.example", "c.example"]) {
     const named = wanted("Members", etcdCluster({ tls: { mode: "Required", names: [name] } }));
-    current = await issueSecret(named, { authority: next, former: current, others, nowMs: NOW_MS + DAY_MS });
-    expect(certificateIn(current)?.issuer).toBe(certificateIn(next)?.subject);
-    expect(trusted(current)).toEqual([fingerprint(next), fingerprint(authority)]);
+    current = await issueSecret(named, { caSecret: next, former: current, others, nowMs: NOW_MS + DAY_MS });
+    expect(secretCertificate(current)?.issuer).toBe(secretCertificate(next)?.subject);
+    expect(trusted(current)).toEqual([fingerprint(next), fingerprint(caSecret)]);
   }
-  const later = { authority: next, former: current, nowMs: NOW_MS + 366 * DAY_MS };
-  expect(trusted(await issueSecret(wanted("Members"), { ...later, others }))).toContain(fingerprint(authority));
+  const later = { caSecret: next, former: current, nowMs: NOW_MS + 366 * DAY_MS };
+  expect(trusted(await issueSecret(wanted("Members"), { ...later, others }))).toContain(fingerprint(caSecret));
   expect(trusted(await issueSecret(wanted("Members"), later))).toEqual([fingerprint(next)]);
 });
 
@@ -152,9 +159,9 @@ test.each([
     "tls.crt": Buffer.from(certificate).toString("base64"),
     "tls.key": Buffer.from(pem).toString("base64"),
   };
-  expect(judge(other, wanted("Authority"))?.flaw).toBeUndefined();
+  expect(judge(other, wanted("Authority"))?.problem).toBeUndefined();
   const signed = await issue("Members", other);
-  expect(judge(signed, wanted("Members"), { by: other })).toMatchObject({ flaw: undefined, isWellInformed: true });
+  expect(judge(signed, wanted("Members"), { by: other })).toMatchObject({ problem: undefined, hasCurrentBundle: true });
 });
 
 /** As cert-manager leaves it in a Secret, each time with another key under the same name. */
@@ -170,17 +177,17 @@ async function broughtAuthority(days = 3650): Promise<SecretData> {
 test("an authority that was brought takes over as one of the operator's own does, however old it is", async () => {
   const laterMs = NOW_MS + 300 * DAY_MS;
   const brought = await broughtAuthority();
-  expect(givenFlaw(brought, wanted("Authority"), laterMs)).toBeUndefined();
-  const next = await copyOf(brought, laterMs);
-  expect(isCopyOf(next, brought)).toBe(true);
-  const current = await issue("Members", authority, undefined, laterMs - DAY_MS);
+  expect(validateProvidedCA(brought, wanted("Authority"), laterMs)).toBeUndefined();
+  const next = await copyProvidedCA(brought, laterMs);
+  expect(isCopyOfProvidedCA(next, brought)).toBe(true);
+  const current = await issue("Members", caSecret, undefined, laterMs - DAY_MS);
   expect(judge(current, wanted("Members"), { by: next, nowMs: laterMs })).toMatchObject({
-    flaw: undefined,
-    isWellInformed: false,
+    problem: undefined,
+    hasCurrentBundle: false,
   });
   const told = await issue("Members", next, current, laterMs);
   expect(fingerprint(told)).toBe(fingerprint(current));
-  expect(trusted(told)).toEqual([fingerprint(next), fingerprint(authority)]);
+  expect(trusted(told)).toEqual([fingerprint(next), fingerprint(caSecret)]);
   // One that is due is not the first to show a certificate of it.
   const due = await issue("Members", next, members, laterMs);
   expect(fingerprint(due)).toBe(fingerprint(members));
@@ -188,27 +195,27 @@ test("an authority that was brought takes over as one of the operator's own does
 
 test("an authority that was brought may be followed by another one of the same name", async () => {
   const [first, second] = [
-    await copyOf(await broughtAuthority(), NOW_MS),
-    await copyOf(await broughtAuthority(), NOW_MS),
+    await copyProvidedCA(await broughtAuthority(), NOW_MS),
+    await copyProvidedCA(await broughtAuthority(), NOW_MS),
   ];
   const old = await issue("Members", first);
   const server = await issue("Members", second, old);
   const client = await issueSecret(wanted("Connection"), {
-    authority: second,
+    caSecret: second,
     former: undefined,
     others: [server],
     nowMs: NOW_MS,
   });
-  expect(certificateIn(server)?.issuer).toBe(certificateIn(client)?.issuer);
+  expect(secretCertificate(server)?.issuer).toBe(secretCertificate(client)?.issuer);
   expect(fingerprint(server)).toBe(fingerprint(old));
   expect(await greeted(server, client, "x-client.ns.svc")).toBe("client of x");
 });
 
 test("what cannot be a cluster's authority is refused in words", async () => {
-  const flawIn = (given: SecretData | undefined) => givenFlaw(given, wanted("Authority"), NOW_MS);
+  const flawIn = (given: SecretData | undefined) => validateProvidedCA(given, wanted("Authority"), NOW_MS);
   expect(flawIn(undefined)).toBe("tls.crt contains no certificate");
   expect(flawIn(await broughtAuthority(90))).toContain("it expires within a year");
-  expect(flawIn({ ...(await broughtAuthority()), "tls.key": authority["tls.key"] })).toContain(
+  expect(flawIn({ ...(await broughtAuthority()), "tls.key": caSecret["tls.key"] })).toContain(
     "does not match the certificate",
   );
   const made = async (more: Partial<CertificateRequest>) => {
@@ -280,19 +287,19 @@ test("members and applications accept each other, by every name of the cluster",
 
 test("a user with the name of the Service cannot pose as a member", async () => {
   const user = { ...wanted("Connection"), commonName: "x-client" };
-  const impostor = await issueSecret(user, { authority, former: undefined, nowMs: NOW_MS });
+  const impostor = await issueSecret(user, { caSecret, former: undefined, nowMs: NOW_MS });
   await expect(greeted(impostor, connection, "x-client")).rejects.toThrow("certificate purpose");
 });
 
 const withHosts = (...hosts: readonly string[]) => ({ ...wanted("Members"), hosts });
-const hostsOf = (data: SecretData) => certificateIn(data)?.subjectAltName;
+const hostsOf = (data: SecretData) => secretCertificate(data)?.subjectAltName;
 
 test("a host that leaves while another one comes stays in the certificate until its renewal", async () => {
-  const first = await issueSecret(withHosts("node-1", "node-2"), { authority, former: undefined, nowMs: NOW_MS });
-  const moved = await issueSecret(withHosts("node-1", "node-3"), { authority, former: first, nowMs: NOW_MS });
+  const first = await issueSecret(withHosts("node-1", "node-2"), { caSecret, former: undefined, nowMs: NOW_MS });
+  const moved = await issueSecret(withHosts("node-1", "node-3"), { caSecret, former: first, nowMs: NOW_MS });
   expect(hostsOf(moved)).toBe("DNS:node-1, DNS:node-2, DNS:node-3");
   expect(flawOf(moved, withHosts("node-1", "node-2"))).toBeUndefined();
-  const later = { authority, former: moved, nowMs: NOW_MS + 250 * DAY_MS };
+  const later = { caSecret, former: moved, nowMs: NOW_MS + 250 * DAY_MS };
   expect(hostsOf(await issueSecret(withHosts("node-1", "node-3"), later))).toBe("DNS:node-1, DNS:node-3");
 });
 

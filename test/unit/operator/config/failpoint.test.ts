@@ -6,7 +6,7 @@ import {
   armFailpoints,
   failpoint,
   FailpointError,
-  hearFailpoints,
+  setFailpointListener,
   parseFailpoints,
 } from "../../../../operator/config/failpoint.ts";
 import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
@@ -53,13 +53,13 @@ describe("failpoints", () => {
 
   test("are heard by a simulation in the same process, and what it throws is thrown there", async () => {
     const heard: string[] = [];
-    hearFailpoints((name) => {
+    setFailpointListener((name) => {
       heard.push(name);
       if (name === "after-promote") throw new Error("killed");
     });
     await expect(passBy()).rejects.toThrow("killed");
     expect(heard).toEqual(["after-add-learner", "after-promote"]);
-    hearFailpoints(undefined);
+    setFailpointListener(undefined);
     expect(failpoint("after-promote")).toBeUndefined();
   });
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { kubeletTrouble } from "../../../../operator/controllers/kubelet-trouble.ts";
+import { podFailureReason } from "../../../../operator/controllers/kubelet-trouble.ts";
 
 const terminated = { exitCode: 1, reason: "Error", message: "starting\nFATAL: the data folder is locked\n" };
 
@@ -61,5 +61,5 @@ test.each<[name: string, status: object, trouble: string | undefined]>([
     `ErrImagePull: ${"x".repeat(300)}…`,
   ],
 ])("%s", (_name, status, trouble) => {
-  expect(kubeletTrouble({ status })).toBe(trouble);
+  expect(podFailureReason({ status })).toBe(trouble);
 });

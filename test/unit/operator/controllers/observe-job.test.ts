@@ -22,7 +22,7 @@ async function observed(ageSeconds: number, pods: readonly unknown[] = []) {
 test("a Job whose ServiceAccount is missing says so, and fails with that after half an hour", async () => {
   const { outcome, asked } = await observed(30);
   expect(asked).toEqual([{ namespace: "ns", fieldSelector: "regarding.kind=Job,regarding.name=b-upload" }]);
-  expect(outcome).toEqual({ kind: "Running", trouble: { reason: "FailedCreate", message: SAID } });
+  expect(outcome).toEqual({ kind: "Running", problem: { reason: "FailedCreate", message: SAID } });
   expect((await observed(1800)).outcome).toMatchObject({
     kind: "Failed",
     reason: "FailedCreate",

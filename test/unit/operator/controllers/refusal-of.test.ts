@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ForeignObjectError } from "../../../../operator/controllers/foreign-object-error.ts";
-import { refusalOf } from "../../../../operator/controllers/refusal-of.ts";
+import { stepRefusal } from "../../../../operator/controllers/refusal-of.ts";
 import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
 
@@ -18,12 +18,12 @@ test.each<[name: string, error: Error, isRefusal: boolean]>([
   ["a conflict", answer({ kind: "Conflict" }, 409), false],
   ["members that say no", new StepError("no"), false],
 ])("%s: %#", (_name, error, isRefusal) => {
-  expect(refusalOf(error, SCALE) !== undefined).toBe(isRefusal);
+  expect(stepRefusal(error, SCALE) !== undefined).toBe(isRefusal);
 });
 
 test("it is told in the server's words, and what to do about a size", () => {
   const growth = { kind: "ApplyObject", object: "PersistentVolumeClaim", name: "data-x-0" } as const;
-  expect(refusalOf(answer({ kind: "Forbidden" }, 403), growth)).toEqual({
+  expect(stepRefusal(answer({ kind: "Forbidden" }, 403), growth)).toEqual({
     reason: "ObjectRefused",
     message:
       "the API server rejected the request to patch services a/x: no (to cancel the expansion, revert spec.storage.size or remove spec.storage.autoGrow)",

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import { askIdentity, sendPermit } from "../../../../operator/etcd/identity.ts";
+import { fetchIdentity, sendPermit } from "../../../../operator/etcd/identity.ts";
 
 async function peerPort(answer: (request: IncomingMessage, response: ServerResponse, body: string) => void) {
   const server = createServer((request, response) => {
@@ -28,7 +28,7 @@ test.each([waiting, running, { ...waiting, volume: "Foreign", message: "the volu
       expect([request.method, request.url]).toEqual(["GET", "/kvorum/v1/identity"]);
       response.end(JSON.stringify({ ...identity, somethingNew: 1 }));
     });
-    expect(await askIdentity(url)).toEqual({ kind: "Identity", identity });
+    expect(await fetchIdentity(url)).toEqual({ kind: "Identity", identity });
   },
 );
 
@@ -52,12 +52,12 @@ test.each([
   const url = await peerPort((_request, response) => {
     answer(response);
   });
-  const result = await askIdentity(url);
+  const result = await fetchIdentity(url);
   expect(result).toMatchObject({ kind: "Unreachable", message: expect.stringContaining(reason) as string });
 });
 
 test("a pod where nobody listens is unreachable, with the reason", async () => {
-  const nobody = await askIdentity("http://127.0.0.1:1");
+  const nobody = await fetchIdentity("http://127.0.0.1:1");
   expect(nobody.kind).toBe("Unreachable");
   expect(await sendPermit("http://127.0.0.1:1", { payload: "", signature: "" })).toMatchObject({
     kind: "Unreachable",
@@ -74,7 +74,7 @@ test("a permit is taken, refused with the pod's reason, or its fate is unknown",
     bodies.push(sent);
     response.writeHead(status).end(body);
   });
-  expect(await sendPermit(url, permit)).toEqual({ kind: "Taken" });
+  expect(await sendPermit(url, permit)).toEqual({ kind: "Accepted" });
   expect(bodies.map((text) => JSON.parse(text) as unknown)).toEqual([permit]);
   [status, body] = [403, '{"error":"the signature is not the operator\'s"}'];
   expect(await sendPermit(url, permit)).toEqual({ kind: "Refused", message: "the signature is not the operator's" });

@@ -227,10 +227,10 @@ test("the same endpoints have the same client, and another one with another cert
   const both = clients.of("10.0.0.1:2379", "10.0.0.2:2379");
   expect(clients.of("10.0.0.1:2379")).toBe(one);
   expect(both).not.toBe(one);
-  const secured = clients.with({ version: "1" }).of("10.0.0.1:2379");
+  const secured = clients.withTls({ version: "1" }).of("10.0.0.1:2379");
   expect(secured).not.toBe(one);
-  expect(clients.with({ version: "1" }).of("10.0.0.1:2379")).toBe(secured);
-  expect(clients.with({ version: "2" }).of("10.0.0.1:2379")).not.toBe(secured);
+  expect(clients.withTls({ version: "1" }).of("10.0.0.1:2379")).toBe(secured);
+  expect(clients.withTls({ version: "2" }).of("10.0.0.1:2379")).not.toBe(secured);
 });
 
 test("the clients not used for longest are closed when there are more than 512", () => {

@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { whyNoAnswer } from "../../../../operator/etcd/no-answer.ts";
+import { connectionErrorMessage } from "../../../../operator/etcd/no-answer.ts";
 import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
 
 const silent = (): void => {};
@@ -18,7 +18,7 @@ async function told(onConnection: ((socket: Socket) => void) | undefined): Promi
     () => "an answer came",
     (reason: unknown) => reason,
   );
-  return whyNoAnswer(url, error).replace(/127\.0\.0\.1:\d+/, "x");
+  return connectionErrorMessage(url, error).replace(/127\.0\.0\.1:\d+/, "x");
 }
 
 test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, text: RegExp]>([
@@ -41,5 +41,5 @@ test.each([
   ["DEPTH_ZERO_SELF_SIGNED_CERT", "TLS connection to x:2380 failed: words"],
   ["ENOTFOUND", "x:2380: words"],
 ])("%s", (code, text) => {
-  expect(whyNoAnswer("http://x:2380/identity", Object.assign(new Error("words"), { code }))).toBe(text);
+  expect(connectionErrorMessage("http://x:2380/identity", Object.assign(new Error("words"), { code }))).toBe(text);
 });

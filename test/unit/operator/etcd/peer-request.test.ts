@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { askingWith, peerRequest } from "../../../../operator/etcd/peer-request.ts";
+import { withPeerTls, peerRequest } from "../../../../operator/etcd/peer-request.ts";
 import { TestAuthority, type CertificateFiles } from "../../../support/certificates.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
@@ -26,9 +26,9 @@ test("a port that wants a certificate is asked with one, by the name that its ow
       ({ text }) => text,
       () => "fails",
     );
-  expect(await asked(askingWith(peerRequest, tls))).toBe("welcome");
-  expect(await asked(askingWith(peerRequest, tls))).toBe("welcome");
-  expect(await asked(askingWith(peerRequest, { ...tls, serverName: "y-client" }))).toBe("fails");
-  expect(await asked(askingWith(peerRequest, { ca, serverName: "x-client" }))).toBe("fails");
+  expect(await asked(withPeerTls(peerRequest, tls))).toBe("welcome");
+  expect(await asked(withPeerTls(peerRequest, tls))).toBe("welcome");
+  expect(await asked(withPeerTls(peerRequest, { ...tls, serverName: "y-client" }))).toBe("fails");
+  expect(await asked(withPeerTls(peerRequest, { ca, serverName: "x-client" }))).toBe("fails");
   expect(await asked(peerRequest)).toBe("fails");
 });

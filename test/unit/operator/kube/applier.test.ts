@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { statefulSetKind } from "../../../../operator/kube/kinds.ts";
 import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import type { WantedObject } from "../../../../operator/kube/kube-object.ts";
+import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
 
 type Set = NonNullable<(typeof statefulSetKind)["objects"]>;
@@ -29,13 +29,13 @@ const db = { namespace: "a", name: "db" };
 const place = target("apps/v1/statefulsets", "a", "db");
 const other = { manager: "kubectl-edit", isStatus: false };
 
-function wanted(replicas: number, labels: Record<string, string> = { app: "kvorum" }): WantedObject {
+function wanted(replicas: number, labels: Record<string, string> = { app: "kvorum" }): DesiredKubeObject {
   const metadata = { ...db, labels };
   const containers = [{ name: "member", image: "kvorum:1", env: [{ name: "A", value: "1" }] }];
-  return { metadata, spec: { replicas, template: { spec: { containers } } } } as WantedObject;
+  return { metadata, spec: { replicas, template: { spec: { containers } } } } as DesiredKubeObject;
 }
 
-const apply = (object: WantedObject) => applier.apply(statefulSetKind, object, live, memory);
+const apply = (object: DesiredKubeObject) => applier.apply(statefulSetKind, object, live, memory);
 const writes = () => harness.kube.writes.length;
 /** What the informer would have brought. */
 const refresh = async () => {

@@ -297,7 +297,7 @@ describe("the fence", () => {
   });
 });
 
-const start = (resourceVersion: string) => ({ resourceVersion, timeoutSeconds: 600, silenceMs: 60_000 });
+const start = (resourceVersion: string) => ({ resourceVersion, timeoutSeconds: 600, idleTimeoutMs: 60_000 });
 
 function follow(resourceVersion: string, signal = new AbortController().signal) {
   const events: WatchEvent<KubeObject>[] = [];

@@ -4,7 +4,7 @@ import { evictPod } from "../../../../operator/kube/evict-pod.ts";
 import { disruptionBudgetKind, podKind } from "../../../../operator/kube/kinds.ts";
 import { clusterKind } from "../../../../operator/kube/kvorum-kinds.ts";
 import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import type { WantedObject } from "../../../../operator/kube/kube-object.ts";
+import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
 import { patchStatus } from "../../../../operator/kube/patch-status.ts";
 import { setFinalizer } from "../../../../operator/kube/set-finalizer.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
@@ -74,41 +74,41 @@ describe("a status", () => {
 
 describe("a finalizer", () => {
   test("is put on once, beside others', and taken off, which lets the object go", async () => {
-    const ours = { name: "kvorum.io/cluster", isWanted: true };
+    const ours = { name: "kvorum.io/cluster", isDesired: true };
     harness.kube.store.mergePatch(place, { metadata: { finalizers: ["theirs"] } }, other);
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
     live = await setFinalizer(client, clusterKind, live, ours, memory);
     expect(await setFinalizer(client, clusterKind, live, ours, memory)).toBe(live);
     expect(live.metadata.finalizers).toEqual(["theirs", "kvorum.io/cluster"]);
     expect(writes()).toBe(1);
-    live = await setFinalizer(client, clusterKind, live, { ...ours, isWanted: false }, memory);
+    live = await setFinalizer(client, clusterKind, live, { ...ours, isDesired: false }, memory);
     expect(live.metadata.finalizers).toEqual(["theirs"]);
   });
 
   test("that was the last of a deleted object does not put the object back into the cache", async () => {
-    const ours = { name: "kvorum.io/cluster", isWanted: true };
+    const ours = { name: "kvorum.io/cluster", isDesired: true };
     await setFinalizer(client, clusterKind, live, ours, memory);
     harness.kube.store.delete(place, {});
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
     remembered = [];
-    await setFinalizer(client, clusterKind, live, { ...ours, isWanted: false }, memory);
+    await setFinalizer(client, clusterKind, live, { ...ours, isDesired: false }, memory);
     expect(remembered).toEqual([]);
   });
 
   test("is not touched on an object that has changed", async () => {
     harness.kube.store.mergePatch(place, { metadata: { finalizers: ["theirs"] } }, other);
-    const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isWanted: true }, memory);
+    const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isDesired: true }, memory);
     await expect(set).rejects.toMatchObject({ fault: { kind: "Conflict" } });
     expect(harness.kube.store.get(place).metadata.finalizers).toEqual(["theirs"]);
   });
 
   test("is off an object that is gone", async () => {
-    const ours = { name: "kvorum.io/cluster", isWanted: true };
+    const ours = { name: "kvorum.io/cluster", isDesired: true };
     live = await setFinalizer(client, clusterKind, live, ours, memory);
     harness.kube.store.mergePatch(place, { metadata: { finalizers: [] } }, other);
     harness.kube.store.delete(place, {});
-    expect(await setFinalizer(client, clusterKind, live, { ...ours, isWanted: false }, memory)).toBe(live);
-    const again = { name: "another", isWanted: true };
+    expect(await setFinalizer(client, clusterKind, live, { ...ours, isDesired: false }, memory)).toBe(live);
+    const again = { name: "another", isDesired: true };
     await expect(setFinalizer(client, clusterKind, live, again, memory)).rejects.toMatchObject({
       fault: { kind: "NotFound" },
     });
@@ -161,7 +161,7 @@ const budget = (minAvailable: number) =>
   client.create(disruptionBudgetKind, {
     metadata: { namespace: "a", name: "db" },
     spec: { minAvailable, selector: { matchLabels: {} }, unhealthyPodEvictionPolicy: "IfHealthyBudget" },
-  } as WantedObject);
+  } as DesiredKubeObject);
 
 describe("an eviction", () => {
   test("takes the pod that was seen", async () => {

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { podKind, statefulSetKind } from "../../../../operator/kube/kinds.ts";
 import { clusterKind } from "../../../../operator/kube/kvorum-kinds.ts";
-import { resourcePath, type ResourceKind, type ResourcePlace } from "../../../../operator/kube/resource-kind.ts";
+import { resourcePath, type ResourceKind, type ResourceTarget } from "../../../../operator/kube/resource-kind.ts";
 
 const nodeKind: ResourceKind = { apiVersion: "v1", kind: "Node", plural: "nodes", isNamespaced: false };
 
-test.each<[kind: ResourceKind, place: ResourcePlace, path: string]>([
+test.each<[kind: ResourceKind, place: ResourceTarget, path: string]>([
   [podKind, {}, "/api/v1/pods"],
   [podKind, { namespace: "a" }, "/api/v1/namespaces/a/pods"],
   [podKind, { namespace: "a", name: "x-0" }, "/api/v1/namespaces/a/pods/x-0"],

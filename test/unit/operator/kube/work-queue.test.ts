@@ -150,7 +150,7 @@ describe("failures", () => {
   });
 
   test("wait as long as the error itself asks for", async () => {
-    const queue = started({ retryAfterOf: () => 7000 });
+    const queue = started({ retryAfterDelayMs: () => 7000 });
     queue.add("a");
     await works[0]!.fail("busy");
     clock.advance(6999);

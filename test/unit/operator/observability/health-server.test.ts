@@ -19,8 +19,8 @@ async function serve(options: Partial<HealthServerOptions>): Promise<readonly st
     metricsAddress: any,
     healthAddress: any,
     registry,
-    live: [],
-    ready: [],
+    livenessChecks: [],
+    readinessChecks: [],
     ...options,
   });
   servers.push(server);
@@ -36,7 +36,7 @@ async function get(url: string, method = "GET"): Promise<string> {
 const good: HealthCheck = { name: "ping", check: () => undefined };
 
 test("metrics are at the one address, health at the other", async () => {
-  const [metrics, health] = await serve({ live: [good] });
+  const [metrics, health] = await serve({ livenessChecks: [good] });
   expect(await get(`${metrics!}/metrics`)).toContain("seen_total 2");
   expect(await get(`${health!}/healthz`)).toBe("200 [+]ping ok\nok\n");
   expect(await get(`${health!}/readyz?verbose`)).toBe("200 ok\n");
@@ -47,7 +47,10 @@ test("metrics are at the one address, health at the other", async () => {
 
 test("what is not well is said, and with it the answer turns", async () => {
   let problem: string | undefined = "pods are not listed yet";
-  const [, health] = await serve({ live: [good], ready: [good, { name: "informers", check: () => problem }] });
+  const [, health] = await serve({
+    livenessChecks: [good],
+    readinessChecks: [good, { name: "informers", check: () => problem }],
+  });
   expect(await get(`${health!}/readyz`)).toBe("503 [+]ping ok\n[-]informers: pods are not listed yet\nfailed\n");
   expect(await get(`${health!}/healthz`)).toMatch(/^200/);
   problem = undefined;

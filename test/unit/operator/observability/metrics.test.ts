@@ -12,9 +12,9 @@ async function series(registry: Registry, prefix: string): Promise<readonly stri
 test("calls to the API server are counted by verb, resource and code", async () => {
   const registry = new Registry();
   const metrics = new OperatorMetrics(registry);
-  metrics.apiCall({ verb: "apply", resource: "statefulsets", code: "200", durationMs: 20 });
-  metrics.apiCall({ verb: "apply", resource: "statefulsets", code: "200", durationMs: 30 });
-  metrics.apiCall({ verb: "patch", resource: "etcdclusters/status", code: "Timeout", durationMs: 30_000 });
+  metrics.recordApiCall({ verb: "apply", resource: "statefulsets", code: "200", durationMs: 20 });
+  metrics.recordApiCall({ verb: "apply", resource: "statefulsets", code: "200", durationMs: 30 });
+  metrics.recordApiCall({ verb: "patch", resource: "etcdclusters/status", code: "Timeout", durationMs: 30_000 });
   expect(await series(registry, "kvorum_operator_api_calls_total")).toEqual([
     'kvorum_operator_api_calls_total{verb="apply",resource="statefulsets",code="200"} 2',
     'kvorum_operator_api_calls_total{verb="patch",resource="etcdclusters/status",code="Timeout"} 1',
@@ -29,8 +29,8 @@ test("the lead is 0 until it is taken, and a watch that is begun again is counte
   const registry = new Registry();
   const metrics = new OperatorMetrics(registry);
   expect(await series(registry, "kvorum_operator_leader")).toEqual(["kvorum_operator_leader 0"]);
-  metrics.leading(true);
-  metrics.watchProblem("pods");
+  metrics.setLeader(true);
+  metrics.recordWatchProblem("pods");
   expect(await series(registry, "kvorum_operator_leader")).toEqual(["kvorum_operator_leader 1"]);
   expect(await series(registry, "kvorum_operator_watch")).toEqual([
     'kvorum_operator_watch_problems_total{resource="pods"} 1',
@@ -71,8 +71,8 @@ test("a controller's queue and reconciliations have series from the start", asyn
 });
 
 const sample: ClusterSample = {
-  lookedAtSeconds: 1_800_000_000,
-  wantedMembers: 3,
+  observedAtSeconds: 1_800_000_000,
+  desiredMembers: 3,
   readyMembers: 2,
   voters: 3,
   certificateExpirySeconds: 1_900_000_000,

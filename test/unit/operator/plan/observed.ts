@@ -20,14 +20,14 @@ export function observed(size: number, { cluster, ...different }: Different = {}
       name: "x",
       uid: "u",
       generation: 1,
-      wanted: size,
+      desired: size,
       paused: false,
-      held: true,
+      hasFinalizer: true,
       restore: false,
       tls: { mode: "Disabled" },
       ...cluster,
     },
-    latched: { clusterId: "c1" },
+    recorded: { clusterId: "c1" },
     statefulSet: { replicas: size, templateObserved: true },
     pods: ordinals.map((ordinal) => pod(ordinal)),
     claims: ordinals.map((ordinal) => claim(ordinal)),
@@ -95,5 +95,5 @@ export function learnerAt(ordinal: number, id = `m${ordinal}`): Member {
 }
 
 export function claim(ordinal: number, different: Partial<Claim> = {}): Claim {
-  return { ordinal, uid: `c${ordinal}`, terminating: false, isOurs: true, ...different };
+  return { ordinal, uid: `c${ordinal}`, terminating: false, isOwned: true, ...different };
 }

@@ -52,7 +52,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     [
       [
         "a cluster that is far from what is wanted",
-        observed(3, { cluster: { paused: true, wanted: 1 } }),
+        observed(3, { cluster: { paused: true, desired: 1 } }),
         "None Paused",
       ],
       [
@@ -83,7 +83,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         observed(3, {
           cluster: deleting({ policy: "Delete" }),
           statefulSet: undefined,
-          claims: [claim(0, { terminating: true }), claim(1, { isOurs: false })],
+          claims: [claim(0, { terminating: true }), claim(1, { isOwned: false })],
         }),
         "RemoveFinalizer",
       ],
@@ -110,7 +110,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "two clusters before one was latched",
-        observed(2, { latched: {}, pods: [pod(0), pod(1, { process: running(1, { clusterId: "c2" }) })] }),
+        observed(2, { recorded: {}, pods: [pod(0), pod(1, { process: running(1, { clusterId: "c2" }) })] }),
         "Wait ClusterIDMismatch",
       ],
       [
@@ -149,13 +149,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     [
       [
         "a restore starts the founder with its data",
-        observed(1, { latched: {}, members: undefined, pods: [waiting(0, "Empty")], cluster: { restore: true } }),
+        observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Empty")], cluster: { restore: true } }),
         "GrantSeed x-0",
       ],
       [
         "an empty pod that was given leave before is given it again",
         observed(1, {
-          latched: { seed: { podUid: "p0", started: false } },
+          recorded: { seed: { podUid: "p0", started: false } },
           members: undefined,
           pods: [waiting(0, "Empty")],
         }),
@@ -164,7 +164,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "a volume that was granted to the pod before goes on",
         observed(1, {
-          latched: { seed: { podUid: "old", started: false } },
+          recorded: { seed: { podUid: "old", started: false } },
           members: undefined,
           pods: [waiting(0, "Granted")],
         }),
@@ -173,7 +173,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "a founder on its way is written down",
         observed(1, {
-          latched: { seed: { podUid: "p0", started: false } },
+          recorded: { seed: { podUid: "p0", started: false } },
           members: undefined,
           pods: [pod(0, { process: { kind: "Starting" } })],
         }),
@@ -182,7 +182,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "an empty pod after one that started",
         observed(1, {
-          latched: { seed: { podUid: "old", started: true } },
+          recorded: { seed: { podUid: "old", started: true } },
           members: undefined,
           pods: [waiting(0, "Empty")],
         }),
@@ -191,24 +191,24 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "a volume that lost its data",
-        observed(1, { latched: {}, members: undefined, pods: [waiting(0, "Lost")] }),
+        observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Lost")] }),
         "Wait BootstrapInterrupted",
       ],
       [
         "a volume of another cluster",
-        observed(1, { latched: {}, members: undefined, pods: [waiting(0, "Foreign")] }),
+        observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Foreign")] }),
         "Wait ForeignVolume",
       ],
       [
         "a status that was lost while another pod remembers the cluster",
-        observed(2, { latched: {}, members: undefined, pods: [waiting(0, "Empty"), waiting(1, "Owned")] }),
+        observed(2, { recorded: {}, members: undefined, pods: [waiting(0, "Empty"), waiting(1, "Owned")] }),
         "Wait BootstrapInterrupted",
         "the volume was used by an earlier cluster",
       ],
-      ["a status that was lost while pods run is found again", observed(2, { latched: {} }), "LatchCluster"],
+      ["a status that was lost while pods run is found again", observed(2, { recorded: {} }), "LatchCluster"],
       [
         "a cluster that never was is not founded for size 0",
-        observed(0, { latched: {}, members: undefined, statefulSet: undefined }),
+        observed(0, { recorded: {}, members: undefined, statefulSet: undefined }),
         "None Hibernated",
       ],
     ],
@@ -238,19 +238,19 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         observed(3, {
           members: undefined,
           pods: [],
-          claims: [claim(0), claim(1, { terminating: true }), claim(2, { isOurs: false })],
+          claims: [claim(0), claim(1, { terminating: true }), claim(2, { isOwned: false })],
           statefulSet: { replicas: 1, templateObserved: true },
         }),
         "Wait QuorumLost",
       ],
       [
         "a smaller size makes no difference",
-        observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { wanted: 1 } }),
+        observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { desired: 1 } }),
         "Wait QuorumLost",
       ],
       [
         "nor does size 0",
-        observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { wanted: 0 } }),
+        observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { desired: 0 } }),
         "Wait QuorumLost",
       ],
       [
@@ -263,7 +263,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "pods whose containers do not run get the template of now, one after the other",
         observed(3, {
           members: undefined,
-          pods: [0, 1, 2].map((at) => unreachable(at, { upToDate: at === 0, trouble: "OOMKilled, exit code 137" })),
+          pods: [0, 1, 2].map((at) => unreachable(at, { upToDate: at === 0, problem: "OOMKilled, exit code 137" })),
         }),
         "DeletePod x-1",
       ],
@@ -271,7 +271,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "and those that have it are waited for",
         observed(2, {
           members: undefined,
-          pods: [0, 1].map((at) => unreachable(at, { trouble: "CrashLoopBackOff, exit code 137" })),
+          pods: [0, 1].map((at) => unreachable(at, { problem: "CrashLoopBackOff, exit code 137" })),
         }),
         "Wait QuorumLost",
       ],
@@ -314,18 +314,18 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ["whose pod waits is given leave", withLearner({ pods: [pod(0), waiting(1, "Empty")] }), "GrantJoin x-1"],
       [
         "whose pod was given leave and is still empty is given it again",
-        withLearner({ pods: [pod(0), waiting(1, "Empty")], latched: inFlight({ memberId: "m1", podUid: "p1" }) }),
+        withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: inFlight({ memberId: "m1", podUid: "p1" }) }),
         "GrantJoin x-1",
       ],
       [
         "whose leave went to a pod that is gone, with its volume, has lost its disk",
-        withLearner({ pods: [pod(0), waiting(1, "Empty")], latched: inFlight({ memberId: "m1", podUid: "p9" }) }),
+        withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: inFlight({ memberId: "m1", podUid: "p9" }) }),
         "RemoveMember 1",
         "lost its disk before it was promoted",
       ],
       [
         "whose leave went to a pod that is gone, without its volume, goes on",
-        withLearner({ pods: [pod(0), waiting(1, "Granted")], latched: inFlight({ memberId: "m1", podUid: "p9" }) }),
+        withLearner({ pods: [pod(0), waiting(1, "Granted")], recorded: inFlight({ memberId: "m1", podUid: "p9" }) }),
         "GrantJoin x-1",
       ],
       [
@@ -350,7 +350,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
             pod(0),
             pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 9 * MINUTES_MS }),
           ],
-          latched: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
         }),
         "Wait LearnerCatchingUp",
       ],
@@ -361,7 +361,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
             pod(0),
             pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 10 * MINUTES_MS }),
           ],
-          latched: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
         }),
         "RemoveMember 1",
       ],
@@ -369,26 +369,26 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "of 10 minutes is removed",
         withLearner({
           pods: [pod(0), unreachable(1)],
-          latched: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }),
         }),
         "RemoveMember 1",
         "has not caught up since 2026-01-02T02:54:05Z",
       ],
       [
         "of 10 minutes that was never asked to vote is asked first",
-        withLearner({ latched: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }) }),
+        withLearner({ recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }) }),
         "Promote 1",
       ],
       [
         "of 10 minutes that was asked is removed",
-        withLearner({ latched: inFlight({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }) }),
+        withLearner({ recorded: inFlight({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTES_MS }) }),
         "RemoveMember 1",
       ],
       [
         "that comes after one that was given up has its own 10 minutes",
         withLearner({
           pods: [pod(0), unreachable(1)],
-          latched: inFlight({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTES_MS }),
+          recorded: inFlight({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTES_MS }),
         }),
         "Wait LearnerCatchingUp",
       ],
@@ -397,7 +397,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         observed(2, {
           members: [voter(0), learnerAt(1)],
           pods: [pod(0), waiting(1, "Empty")],
-          latched: inFlight({ type: "Replace", memberId: "m1", podUid: "p9" }),
+          recorded: inFlight({ type: "Replace", memberId: "m1", podUid: "p9" }),
         }),
         "RemoveMember 1",
       ],
@@ -454,7 +454,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "a voter whose container does not start is told in its kubelet's words",
-        observed(3, { pods: [pod(0), pod(1), unreachable(2, { trouble: "CrashLoopBackOff, exit code 1: no disk" })] }),
+        observed(3, { pods: [pod(0), pod(1), unreachable(2, { problem: "CrashLoopBackOff, exit code 1: no disk" })] }),
         "Wait MemberUnhealthy",
         "(CrashLoopBackOff, exit code 1: no disk)",
       ],
@@ -462,7 +462,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "a pod that cannot be made is told with the reason",
         observed(3, {
           pods: [pod(0), pod(1)],
-          statefulSet: { replicas: 3, templateObserved: true, trouble: "exceeded quota: pods=2" },
+          statefulSet: { replicas: 3, templateObserved: true, problem: "exceeded quota: pods=2" },
         }),
         "Wait MemberUnhealthy",
         "x-2 has no pod (exceeded quota: pods=2)",
@@ -490,7 +490,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "but not on a claim that is not ours",
         observed(3, {
           pods: [pod(0), pod(1), pod(2, { process: running(2, { memberId: "m8", healthy: false }) })],
-          claims: [claim(0), claim(1), claim(2, { isOurs: false })],
+          claims: [claim(0), claim(1), claim(2, { isOwned: false })],
         }),
         "Wait ForeignVolume",
       ],
@@ -533,7 +533,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "but not one that an earlier cluster of that name left",
-        observed(3, { claims: [claim(0), claim(1), claim(2), claim(3, { isOurs: false })] }),
+        observed(3, { claims: [claim(0), claim(1), claim(2), claim(3, { isOwned: false })] }),
         "None AsWanted",
       ],
       [
@@ -544,7 +544,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "a dead voter that is to leave goes before it keeps a wanted one from joining",
         observed(4, {
-          cluster: { wanted: 1 },
+          cluster: { desired: 1 },
           members: [voter(1), voter(2), voter(3)],
           pods: [waiting(0, "Empty"), waiting(1, "Lost"), pod(2, { process: running(2, { isLeader: true }) }), pod(3)],
         }),
@@ -564,7 +564,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "nobody leaves while nobody is known to lead",
         observed(3, {
-          cluster: { wanted: 2 },
+          cluster: { desired: 2 },
           pods: [0, 1, 2].map((ordinal) => pod(ordinal, { process: running(ordinal, { isLeader: false }) })),
         }),
         "Wait ScalingDown",
@@ -573,14 +573,14 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "of two that say they lead the one in the later term does",
         observed(3, {
-          cluster: { wanted: 2 },
+          cluster: { desired: 2 },
           pods: [pod(0), pod(1), pod(2, { process: running(2, { isLeader: true, raftTerm: 3 }) })],
         }),
         "MoveLeader 2 to 0",
       ],
       [
         "hibernation waits while claims are going that make the quorum",
-        observed(2, { cluster: { wanted: 0 }, claims: [claim(0), claim(1, { terminating: true })] }),
+        observed(2, { cluster: { desired: 0 }, claims: [claim(0), claim(1, { terminating: true })] }),
         "Wait MembershipBlocked",
       ],
     ],
@@ -654,7 +654,7 @@ describe("what is written down", () => {
   test("an attempt more begins with the next learner, its time with the sight of it", () => {
     const given = { memberId: "m9", podUid: "p9", attempt: 2, startedMs: NOW_MS - 20 * MINUTES_MS };
     const again = plan(
-      observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], latched: inFlight(given) }),
+      observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: inFlight(given) }),
     );
     expect(again.operation).toEqual({
       type: "ScaleUp",
@@ -666,7 +666,7 @@ describe("what is written down", () => {
     const seen = plan(
       withLearner({
         pods: [pod(0), waiting(1, "Empty")],
-        latched: inFlight({ ...again.operation }),
+        recorded: inFlight({ ...again.operation }),
       }),
     );
     expect(seen.operation).toEqual({
@@ -681,17 +681,17 @@ describe("what is written down", () => {
   });
 
   test("what is in flight outlives a lost quorum, a pause and more pods", () => {
-    const latched = inFlight({ memberId: "m1", podUid: "p1" });
+    const recorded = inFlight({ memberId: "m1", podUid: "p1" });
     const situations = [
-      withLearner({ latched, members: undefined }),
-      withLearner({ latched, cluster: { ...observed(2).cluster, paused: true } }),
-      withLearner({ latched, cluster: { ...observed(2).cluster, wanted: 5 } }),
+      withLearner({ recorded, members: undefined }),
+      withLearner({ recorded, cluster: { ...observed(2).cluster, paused: true } }),
+      withLearner({ recorded, cluster: { ...observed(2).cluster, desired: 5 } }),
     ];
-    for (const situation of situations) expect(plan(situation).operation).toEqual(latched.operation);
+    for (const situation of situations) expect(plan(situation).operation).toEqual(recorded.operation);
   });
 
   test("nothing is in flight when all is as wanted", () => {
-    expect(plan(observed(3, { latched: inFlight({}) })).operation).toBeUndefined();
+    expect(plan(observed(3, { recorded: inFlight({}) })).operation).toBeUndefined();
   });
 
   test("the same observation gives the same message, so that a wait writes no status twice", () => {

@@ -4,7 +4,7 @@ import { Readable, Writable } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
-import { RESTARTS_WAIT } from "../../../../operator/types/condition-reason.ts";
+import { RESTARTS_DELAYED_TEXT } from "../../../../operator/types/condition-reason.ts";
 import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
@@ -403,7 +403,7 @@ describe("a command on a cluster whose expansion has stalled", () => {
   });
 
   test("restart fails if a higher quota holds up all restarts", async () => {
-    stalls(`the quota of 4Gi waits for that, ${RESTARTS_WAIT}`);
+    stalls(`the quota of 4Gi waits for that, ${RESTARTS_DELAYED_TEXT}`);
     objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") } });
     const stderr = expect.stringContaining("ExpansionStalled: the quota");
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 1, stderr });

@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ownMemberSettings } from "../../../../operator/cli/own-member-settings.ts";
-import { withoutFlagged } from "../../../../operator/etcd/etcdctl-settings.ts";
+import { withoutOverriddenVariables } from "../../../../operator/etcd/etcdctl-settings.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
@@ -10,7 +10,7 @@ const POD = { POD_NAME: "my-x-1", POD_NAMESPACE: "ns" };
 
 test("a flag replaces its variable, unless it is a value after --", () => {
   const variables = { ETCDCTL_ENDPOINTS: "a", ETCDCTL_CERT: "b", ETCDCTL_KEY: "c" };
-  expect(withoutFlagged(variables, ["--endpoints=x", "--cert", "y", "put", "--", "--key"])).toEqual({
+  expect(withoutOverriddenVariables(variables, ["--endpoints=x", "--cert", "y", "put", "--", "--key"])).toEqual({
     ETCDCTL_KEY: "c",
   });
 });

@@ -24,7 +24,7 @@ function changeBy(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput): st
   const existing = statefulSet(etcdCluster(before), PLATFORM, { replicas: 3 });
   const cluster = etcdCluster(after);
   const changed = { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };
-  return templateChange(changed, PLATFORM, existing, { diskBytes: 10 * 2 ** 30 }).by;
+  return templateChange(changed, PLATFORM, existing, { diskBytes: 10 * 2 ** 30 }).cause;
 }
 
 test("members and Jobs get the labels, the annotations and the node affinity", () => {

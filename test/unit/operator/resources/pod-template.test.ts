@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isOfCluster, podTemplate } from "../../../../operator/resources/pod-template.ts";
+import { belongsToCluster, podTemplate } from "../../../../operator/resources/pod-template.ts";
 import { isFromTemplate } from "../../../../operator/resources/template-hash.ts";
 import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-cluster-spec.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
@@ -119,8 +119,8 @@ test("a member knows no store, also if its cluster began with a backup", () => {
 test("a pod is of its EtcdCluster in every life of that, and of no other one that has the name", () => {
   const pod = podTemplate({ ...etcdCluster(), status: { life: "uid-of-x.r" } }, PLATFORM);
   for (const each of [templateOf(), pod]) {
-    expect(isOfCluster(each, "uid-of-x")).toBe(true);
-    expect(isOfCluster(each, "uid-of")).toBe(false);
-    expect(isOfCluster(each, "another")).toBe(false);
+    expect(belongsToCluster(each, "uid-of-x")).toBe(true);
+    expect(belongsToCluster(each, "uid-of")).toBe(false);
+    expect(belongsToCluster(each, "another")).toBe(false);
   }
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isSpecOf, templateSource } from "../../../../operator/resources/template-source.ts";
+import { matchesTemplateSource, templateSource } from "../../../../operator/resources/template-source.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 
 const before = etcdCluster();
@@ -16,5 +16,5 @@ test.each<[name: string, cluster: ReturnType<typeof etcdCluster>, isSame: boolea
   ["the release has changed", later({ version: "0.3.0" }), false],
   ["a newer definition fills in more, and nobody has written", etcdCluster({ server: { snapshotCount: 1 } }), true],
 ])("%s", (_name, cluster, isSame) => {
-  expect(isSpecOf(cluster, templateSource(before))).toBe(isSame);
+  expect(matchesTemplateSource(cluster, templateSource(before))).toBe(isSame);
 });

@@ -1,6 +1,6 @@
 import { array, assert, constantFrom, nat, property, tuple } from "fast-check";
 import { expect, test } from "vitest";
-import { commonTlsMode, nextTlsMode, tlsModeOf, wantedTlsMode } from "../../../../operator/resources/tls-mode.ts";
+import { commonTlsMode, nextTlsMode, podTlsMode, desiredTlsMode } from "../../../../operator/resources/tls-mode.ts";
 import { podTemplate } from "../../../../operator/resources/pod-template.ts";
 import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-cluster-spec.ts";
 import type { EtcdClusterStatus } from "../../../../operator/types/etcd-cluster-status.ts";
@@ -40,7 +40,7 @@ test.each<[string, TlsMode | undefined, EtcdClusterStatus, EtcdClusterSpecInput,
   ["and for all others", "Required", founded("Required"), { tls: { mode: "Disabled" } }, "Disabled"],
   ["names alone say nothing about it", "Disabled", founded("Disabled"), { tls: { names: ["a"] } }, "Disabled"],
 ])("%s", (_, template, status, spec, wanted) => {
-  expect(wantedTlsMode({ ...etcdCluster(spec), status }, template)).toBe(wanted);
+  expect(desiredTlsMode({ ...etcdCluster(spec), status }, template)).toBe(wanted);
 });
 
 function lookedAt(tlsMode: TlsMode): EtcdClusterStatus {
@@ -65,16 +65,26 @@ test.each<[string, TlsMode, TlsMode | undefined, readonly TlsMode[], TlsMode]>([
   ["and back the same way", "Disabled", "Required", ["Required", "Required"], "Optional"],
   ["to the end", "Disabled", "Optional", ["Optional", "Optional"], "Disabled"],
 ])("%s", (_, wanted, template, pods, next) => {
-  expect(nextTlsMode(wanted, { template, pods, hasCertificates: true, isAnnounced: true })).toBe(next);
+  expect(nextTlsMode(wanted, { template, pods, hasCertificates: true, isClientCertificateReady: true })).toBe(next);
 });
 
 test("pods do not wait for a certificate that cannot be made", () => {
-  const state = { template: "Disabled", pods: ["Disabled"], hasCertificates: false, isAnnounced: false } as const;
+  const state = {
+    template: "Disabled",
+    pods: ["Disabled"],
+    hasCertificates: false,
+    isClientCertificateReady: false,
+  } as const;
   expect(nextTlsMode("Optional", state)).toBe("Disabled");
 });
 
 test("members do not ask for TLS before applications could have it", () => {
-  const state = { template: "Optional", pods: ["Optional"], hasCertificates: true, isAnnounced: false } as const;
+  const state = {
+    template: "Optional",
+    pods: ["Optional"],
+    hasCertificates: true,
+    isClientCertificateReady: false,
+  } as const;
   expect(nextTlsMode("Required", state)).toBe("Optional");
   expect(nextTlsMode("Required", { ...state, template: "Required" })).toBe("Required");
 });
@@ -94,7 +104,7 @@ test("whatever is wanted in between, pods without TLS and such that want it neve
         const pods: TlsMode[] = Array.from({ length: 3 }, () => template);
         const settle = (wanted: TlsMode, restarts: number): void => {
           for (let at = 0; at < restarts; at++) {
-            template = nextTlsMode(wanted, { template, pods, hasCertificates: true, isAnnounced: true });
+            template = nextTlsMode(wanted, { template, pods, hasCertificates: true, isClientCertificateReady: true });
             const outdated = pods.findIndex((each) => each !== template);
             if (outdated >= 0) pods[outdated] = template;
             expect(pods.includes("Disabled") && pods.includes("Required")).toBe(false);
@@ -113,7 +123,7 @@ test("whatever is wanted in between, pods without TLS and such that want it neve
 test("a pod says by its command how it takes clients, and has the certificate and probes for that", () => {
   for (const tlsMode of ["Disabled", "Optional", "Required"] as const) {
     const template = podTemplate(etcdCluster(), PLATFORM, { tlsMode });
-    expect(tlsModeOf(template)).toBe(tlsMode);
+    expect(podTlsMode(template)).toBe(tlsMode);
     const [member] = template.spec.containers;
     const hasTls = tlsMode !== "Disabled";
     expect(template.spec.volumes.some((volume) => "secret" in volume)).toBe(hasTls);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
 import { ORDINALS } from "../../../../operator/resources/member-secrets.ts";
 import { ETCD_USER } from "../../../../operator/types/etcd-user.ts";
-import { issuedAuthorityName } from "../../../../operator/types/names.ts";
+import { issuedCAName } from "../../../../operator/types/names.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 
@@ -12,7 +12,7 @@ const isReserved = (name: string): boolean => endings.some((ending) => name.ends
 
 test("no EtcdUser can take the name of a Secret that a cluster may have", () => {
   const certificates = clusterCertificates(etcdCluster(), [], { hasShared: true, ordinals: ORDINALS });
-  const names = [...certificates.map(({ secret }) => secret), issuedAuthorityName("x")];
+  const names = [...certificates.map(({ secret }) => secret), issuedCAName("x")];
   expect(names.filter((name) => !isReserved(name))).toEqual([]);
 });
 

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { hexId, idOfHex } from "../../../../operator/types/hex-id.ts";
+import { hexId, parseHexId } from "../../../../operator/types/hex-id.ts";
 
 test("an id is lower-case hex, as etcdctl prints it", () => {
   expect(hexId(0x8e9e05c52164694dn)).toBe("8e9e05c52164694d");
@@ -11,7 +11,7 @@ test("an id is lower-case hex, as etcdctl prints it", () => {
 test("every id of 64 bits comes back from its text", () => {
   fc.assert(
     fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (id) => {
-      expect(idOfHex(hexId(id))).toBe(id);
+      expect(parseHexId(hexId(id))).toBe(id);
     }),
   );
 });
@@ -21,5 +21,5 @@ test("an id that came as a signed number is the same id", () => {
 });
 
 test.each(["", "0x1", "8E9E", "g", "12345678901234567", " 1"])("%j is no id", (text) => {
-  expect(idOfHex(text)).toBeUndefined();
+  expect(parseHexId(text)).toBeUndefined();
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { manifestKey, placeOfSnapshotKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
+import { manifestKey, parseSnapshotKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
 import { formatManifest, parseManifest, type Manifest } from "../../../../operator/types/manifest.ts";
 
 const manifest: Manifest = {
@@ -63,7 +63,7 @@ const place = { namespace: "team-a", cluster: "x", clusterUid: "5d0c", backup: "
 test("the key of a snapshot tells whose it is, and its manifest is beside it", () => {
   const key = snapshotKey(place);
   expect(key).toBe("team-a/x/5d0c/nightly-1/snapshot.db");
-  expect(placeOfSnapshotKey(key)).toEqual(place);
+  expect(parseSnapshotKey(key)).toEqual(place);
   expect(manifestKey(key)).toBe("team-a/x/5d0c/nightly-1/manifest.json");
   expect(manifestKey("backup.db")).toBe("manifest.json");
 });
@@ -77,5 +77,5 @@ test.each([
   "team-a//5d0c/nightly-1/snapshot.db",
   "/x/5d0c/nightly-1/snapshot.db",
 ])("%o is not the key of a backup's snapshot", (key) => {
-  expect(placeOfSnapshotKey(key)).toBeUndefined();
+  expect(parseSnapshotKey(key)).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { handedOverAs } from "../../../../operator/types/backup-layout.ts";
+import { fetchedSnapshotPath } from "../../../../operator/types/backup-layout.ts";
 import { BACKUP_NAME_MAX } from "../../../../operator/types/etcd-backup.ts";
 import { SCHEDULE_NAME_MAX } from "../../../../operator/types/etcd-backup-schedule.ts";
 import { CLUSTER_NAME_MAX } from "../../../../operator/types/etcd-cluster.ts";
@@ -20,7 +20,7 @@ import {
   peerUrl,
   podName,
   scheduledBackupName,
-  selectorText,
+  formatLabelSelector,
 } from "../../../../operator/types/names.ts";
 
 const X = { name: "x", namespace: "ns" };
@@ -113,7 +113,7 @@ test("the last backup has another name in each life of a cluster's name, and no 
 
 test("the selector is part of the labels, and as text what kubectl takes", () => {
   expect(clusterLabels("x")).toMatchObject(memberSelector("x"));
-  expect(selectorText({ a: "1", "b/c": "2" })).toBe("a=1,b/c=2");
+  expect(formatLabelSelector({ a: "1", "b/c": "2" })).toBe("a=1,b/c=2");
 });
 
 test.each([
@@ -122,5 +122,5 @@ test.each([
   ["../../etc/passwd", "etc/passwd"],
   ["..", "snapshot.db"],
 ])("the snapshot with the key %s is handed over as %s", (key, path) => {
-  expect(handedOverAs(key)).toBe(path);
+  expect(fetchedSnapshotPath(key)).toBe(path);
 });

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { backupReadiness } from "../../../../operator/plan/backup/backup-readiness.ts";
-import { STALLED, WRONG } from "../../../../operator/plan/cluster/status/cluster-conditions.ts";
+import { STALLED_REASONS, DEGRADED_REASONS } from "../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
 import { wait } from "../../../../operator/plan/cluster/make-decision.ts";
 import { CONDITIONS, findCondition } from "../../../../operator/types/condition.ts";
@@ -12,7 +12,7 @@ import { etcdCluster } from "../../../support/operator-objects.ts";
 import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/runbook-pages.ts";
 import { observed } from "../plan/observed.ts";
 
-test.each([...new Set([...STALLED, ...WRONG])])(
+test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(
   "the message of %s ends with its page, and fits however long it was",
   (reason) => {
     const backups = backupReadiness({ clusterUid: "u", backups: [], schedules: [], lastBackup: undefined });

@@ -1,7 +1,7 @@
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { describe, expect, test } from "vitest";
 import { PROVISIONER } from "../../../../tools/kubernetes/cluster-objects.ts";
-import { isToReclaim, volumeFor, wantedVolume } from "../../../../tools/kubernetes/provisioning.ts";
+import { shouldReclaim, volumeFor, pendingVolumeName } from "../../../../tools/kubernetes/provisioning.ts";
 
 const claim = {
   metadata: {
@@ -24,7 +24,7 @@ const released = {
 
 describe("the provisioner", () => {
   test("makes a volume, named by its uid, for a claim whose pod has a node", () => {
-    expect(wantedVolume(claim)).toBe("pvc-1-2-3");
+    expect(pendingVolumeName(claim)).toBe("pvc-1-2-3");
   });
 
   test.each<readonly [string, V1PersistentVolumeClaim]>([
@@ -39,7 +39,7 @@ describe("the provisioner", () => {
     ["that is bound", { ...claim, spec: { ...claim.spec, volumeName: "pvc-1-2-3" } }],
     ["that is being deleted", { ...claim, metadata: { ...claim.metadata, deletionTimestamp: new Date(0) } }],
   ])("makes none for a claim %s", (_, other) => {
-    expect(wantedVolume(other)).toBeUndefined();
+    expect(pendingVolumeName(other)).toBeUndefined();
   });
 
   test("makes a volume as large as asked, for this very claim, which goes with it", () => {
@@ -56,7 +56,7 @@ describe("the provisioner", () => {
   });
 
   test("takes back its volume when the claim is gone", () => {
-    expect(isToReclaim(released)).toBe(true);
+    expect(shouldReclaim(released)).toBe(true);
   });
 
   test.each<readonly [string, V1PersistentVolume]>([
@@ -65,6 +65,6 @@ describe("the provisioner", () => {
     ["of another provisioner", { ...released, metadata: { name: "pvc-1-2-3" } }],
     ["that is being deleted", { ...released, metadata: { ...released.metadata, deletionTimestamp: new Date(0) } }],
   ])("leaves alone a volume %s", (_, other) => {
-    expect(isToReclaim(other)).toBe(false);
+    expect(shouldReclaim(other)).toBe(false);
   });
 });

@@ -113,7 +113,7 @@ describe("how a Job stands", () => {
       "its pod finds no image",
       job(),
       [pod("p", state({ waiting: { reason: "ImagePullBackOff", message: "no such image" } }))],
-      { kind: "Running", trouble: { reason: "ImagePullBackOff", message: "the pod p cannot start: no such image" } },
+      { kind: "Running", problem: { reason: "ImagePullBackOff", message: "the pod p cannot start: no such image" } },
     ],
     [
       "its pod finds no node",
@@ -123,7 +123,7 @@ describe("how a Job stands", () => {
           conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: "0/3 nodes" }],
         }),
       ],
-      { kind: "Running", trouble: { reason: "Unschedulable", message: "the pod p cannot be scheduled: 0/3 nodes" } },
+      { kind: "Running", problem: { reason: "Unschedulable", message: "the pod p cannot be scheduled: 0/3 nodes" } },
     ],
     [
       "no pod could begin for half an hour",
@@ -154,7 +154,7 @@ describe("how a Job stands", () => {
       "a try failed and may pass, and the next one runs",
       job(),
       [pod("q", state({ running: {} }), 10), pod("p", words("StoreUnreachable", "no answer"))],
-      { kind: "Running", isRetrying: true, trouble: { reason: "StoreUnreachable", message: "no answer" } },
+      { kind: "Running", isRetrying: true, problem: { reason: "StoreUnreachable", message: "no answer" } },
     ],
     [
       "a try failed in vain",

@@ -2,7 +2,7 @@ import { pino } from "pino";
 import { vi } from "vitest";
 import { armFailpoints } from "../../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../../operator/config/failpoints.ts";
-import type { ControllerWorld } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
 import { Informers } from "../../../../../operator/controllers/informers.ts";
 import type { JobResult } from "../../../../../operator/types/job-result.ts";
 import { Applier } from "../../../../../operator/kube/applier.ts";
@@ -50,8 +50,8 @@ export interface Rest {
 /** A fake API server with an operator's caches in front of it, and hands that play users, Jobs and kubelet. */
 export class BackupWorld {
   readonly harness: KubeHarness;
-  world!: ControllerWorld;
-  readonly #worlds: ControllerWorld[] = [];
+  world!: ControllerDependencies;
+  readonly #worlds: ControllerDependencies[] = [];
   /** How often an object changed that is no event. */
   #changes = 0;
 
@@ -80,7 +80,7 @@ export class BackupWorld {
   }
 
   /** A further operator process beside those that there are. */
-  async another(): Promise<ControllerWorld> {
+  async another(): Promise<ControllerDependencies> {
     const { clock } = this.harness;
     const client = this.harness.client();
     const informers = new Informers({
@@ -104,7 +104,7 @@ export class BackupWorld {
       clock,
       isLeader: () => true,
       clusterMetrics: new ClusterMetrics(new Registry()),
-    } as unknown as ControllerWorld;
+    } as unknown as ControllerDependencies;
     this.#worlds.push(world);
     return world;
   }
@@ -213,7 +213,7 @@ export class BackupWorld {
   }
 
   /** Drives until the process would be dead at that point, and then as a new process to the end. */
-  async crashAt(point: FailpointName, make: (world: ControllerWorld) => Reconciler, key: string): Promise<Rest> {
+  async crashAt(point: FailpointName, make: (world: ControllerDependencies) => Reconciler, key: string): Promise<Rest> {
     armFailpoints(`${point}:error`);
     let died = "";
     try {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
-import type { ControllerWorld } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
 import { failedResult } from "../../../../../operator/backup/job-result.ts";
 import { JobError } from "../../../../../operator/backup/job-error.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator-objects.ts";
@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => it.stop());
 
-const make = (world: ControllerWorld) => new EtcdBackupController(world);
+const make = (world: ControllerDependencies) => new EtcdBackupController(world);
 const drive = () => it.drive(make(it.world), "ns/b");
 const status = () => it.status("backups", "b");
 const isGone = () => it.find("backups", "b") === undefined;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { BY_SCHEDULE, BY_STORE } from "../../../../../operator/controllers/backup/backup-indexes.ts";
-import type { ControllerWorld } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
 import { EtcdBackupScheduleController } from "../../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
 import type { EtcdBackupScheduleSpecInput } from "../../../../../operator/types/etcd-backup-schedule.ts";
 import { timestamp } from "../../../../../operator/types/condition.ts";
@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => it.stop());
 
-const make = (world: ControllerWorld) => new EtcdBackupScheduleController(world);
+const make = (world: ControllerDependencies) => new EtcdBackupScheduleController(world);
 const drive = () => it.drive(make(it.world), "ns/h");
 const status = () => it.status("schedules", "h");
 const ready = () => it.condition("schedules", "h", "Ready");

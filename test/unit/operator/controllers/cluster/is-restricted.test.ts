@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
-import type { ControllerWorld } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
 import { isRestricted } from "../../../../../operator/controllers/cluster/is-restricted.ts";
 import type { EtcdClusterStatus } from "../../../../../operator/types/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
-const WITHOUT_POLICY = { informers: { networkPolicies: { get: () => undefined } } } as unknown as ControllerWorld;
+const WITHOUT_POLICY = {
+  informers: { networkPolicies: { get: () => undefined } },
+} as unknown as ControllerDependencies;
 
 test.each<[string, EtcdClusterStatus, boolean]>([
   ["a new cluster is", {}, true],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { StoredPod } from "../../../../../operator/controllers/cluster/cluster-objects.ts";
-import { SilenceMemory } from "../../../../../operator/controllers/cluster/silence-memory.ts";
+import { UnresponsiveTracker } from "../../../../../operator/controllers/cluster/silence-memory.ts";
 
 function pod(uid: string, state: object): StoredPod {
   const container = { name: "member", image: "", imageID: "", ready: false, restartCount: 0, state };
@@ -15,19 +15,19 @@ function pod(uid: string, state: object): StoredPod {
 const running = pod("a", { running: {} });
 
 test("silence begins when this operator first finds it, ends with an answer, and is not that of a container to come", () => {
-  const memory = new SilenceMemory();
+  const memory = new UnresponsiveTracker();
   const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
-  expect([...memory.note("c", [running, pulling], 1000)]).toEqual([["a", 1000]]);
-  expect([...memory.note("c", [running], 5000)]).toEqual([["a", 1000]]);
-  expect([...memory.note("c", [], 6000)]).toEqual([]);
-  expect([...memory.note("c", [running], 7000)]).toEqual([["a", 7000]]);
+  expect([...memory.update("c", [running, pulling], 1000)]).toEqual([["a", 1000]]);
+  expect([...memory.update("c", [running], 5000)]).toEqual([["a", 1000]]);
+  expect([...memory.update("c", [], 6000)]).toEqual([]);
+  expect([...memory.update("c", [running], 7000)]).toEqual([["a", 7000]]);
   memory.forget("c");
-  expect([...memory.note("c", [running], 8000)]).toEqual([["a", 8000]]);
+  expect([...memory.update("c", [running], 8000)]).toEqual([["a", 8000]]);
 });
 
 test("a running sidecar does not make a member silent whose own container has not started", () => {
   const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
   const sidecars = (running.status?.containerStatuses ?? []).map((each) => ({ ...each, name: "linkerd-proxy" }));
   const status = { containerStatuses: [...sidecars, ...(pulling.status?.containerStatuses ?? [])] };
-  expect(new SilenceMemory().note("c", [{ ...pulling, status }], 1000).size).toBe(0);
+  expect(new UnresponsiveTracker().update("c", [{ ...pulling, status }], 1000).size).toBe(0);
 });

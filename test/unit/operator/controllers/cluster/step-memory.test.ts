@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { StepMemory } from "../../../../../operator/controllers/cluster/step-memory.ts";
+import { StepTracker } from "../../../../../operator/controllers/cluster/step-memory.ts";
 import type { Decision } from "../../../../../operator/plan/cluster/decision.ts";
 
 const promote: Decision = {
@@ -14,24 +14,24 @@ const remove: Decision = {
 };
 
 test("a step is news once, however often it is asked for", () => {
-  const memory = new StepMemory();
-  expect(memory.begins("u", promote.step)).toBe(true);
-  expect(memory.begins("u", promote.step)).toBe(false);
-  expect(memory.begins("other", promote.step)).toBe(true);
-  expect(memory.begins("u", remove.step)).toBe(true);
-  expect(memory.begins("u", promote.step)).toBe(true);
+  const memory = new StepTracker();
+  expect(memory.recordStart("u", promote.step)).toBe(true);
+  expect(memory.recordStart("u", promote.step)).toBe(false);
+  expect(memory.recordStart("other", promote.step)).toBe(true);
+  expect(memory.recordStart("u", remove.step)).toBe(true);
+  expect(memory.recordStart("u", promote.step)).toBe(true);
 });
 
 test("why a step is not possible yet is told with that step, until another one comes", () => {
-  const memory = new StepMemory();
-  memory.begins("u", promote.step);
-  expect(memory.explained("u", promote)).toBe(promote);
-  expect(memory.waits("u", promote.step, "unhealthy cluster")).toBe(true);
-  expect(memory.waits("u", promote.step, "unhealthy cluster")).toBe(false);
-  expect(memory.explained("u", promote).message).toBe("x-3 catches up: unhealthy cluster");
-  expect(memory.explained("u", remove)).toBe(remove);
-  expect(memory.waits("u", promote.step, "it has not caught up yet")).toBe(true);
-  expect(memory.begins("u", promote.step)).toBe(false);
+  const memory = new StepTracker();
+  memory.recordStart("u", promote.step);
+  expect(memory.withWaitReason("u", promote)).toBe(promote);
+  expect(memory.recordWait("u", promote.step, "unhealthy cluster")).toBe(true);
+  expect(memory.recordWait("u", promote.step, "unhealthy cluster")).toBe(false);
+  expect(memory.withWaitReason("u", promote).message).toBe("x-3 catches up: unhealthy cluster");
+  expect(memory.withWaitReason("u", remove)).toBe(remove);
+  expect(memory.recordWait("u", promote.step, "it has not caught up yet")).toBe(true);
+  expect(memory.recordStart("u", promote.step)).toBe(false);
   memory.forget("u");
-  expect(memory.explained("u", promote)).toBe(promote);
+  expect(memory.withWaitReason("u", promote)).toBe(promote);
 });

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { JobError } from "../../../../../operator/backup/job-error.ts";
 import type { JobErrorCode } from "../../../../../operator/types/job-error-code.ts";
 import { failedResult } from "../../../../../operator/backup/job-result.ts";
-import type { ControllerWorld } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
 import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
 import type { EtcdRestoreSpecInput } from "../../../../../operator/types/etcd-restore.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(() => it.stop());
 
-const make = (world: ControllerWorld) => new EtcdRestoreController(world);
+const make = (world: ControllerDependencies) => new EtcdRestoreController(world);
 const drive = () => it.drive(make(it.world), "ns/r");
 const status = () => it.status("restores", "r");
 const otherWrites = () => it.harness.kube.writes.filter(({ resource }) => !/etcdrestores|events/.test(resource));

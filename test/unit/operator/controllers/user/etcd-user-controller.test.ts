@@ -50,7 +50,7 @@ async function clusterOf({ endpoint, secrets }: SecuredMember): Promise<void> {
     atEnd(() => client.close());
     return { of: () => client };
   };
-  Object.assign(it.world, { members: { with: withTls } as unknown as EndpointClients });
+  Object.assign(it.world, { members: { withTls } as unknown as EndpointClients });
   controller = new EtcdUserController(it.world);
 }
 

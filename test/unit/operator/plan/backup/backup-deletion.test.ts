@@ -16,7 +16,7 @@ function deleted(isStored: boolean, afterMs: number, more: Partial<DeletionObser
     },
     hasStore: true,
     upload: { kind: "Missing" },
-    uploads: false,
+    isUploading: false,
     deletion: { kind: "Missing" },
     ...more,
   };

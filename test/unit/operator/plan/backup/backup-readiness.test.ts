@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { backupReadiness, type BackupsOfCluster } from "../../../../../operator/plan/backup/backup-readiness.ts";
+import { backupReadiness, type ClusterBackups } from "../../../../../operator/plan/backup/backup-readiness.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../../../../operator/types/etcd-backup.ts";
 import { etcdBackup, etcdBackupSchedule } from "../../../../support/operator-objects.ts";
 
@@ -40,13 +40,7 @@ const broken = {
 
 describe("whether backups of a cluster work", () => {
   test.each<
-    readonly [
-      what: string,
-      known: Partial<BackupsOfCluster>,
-      verdict: string,
-      message: string,
-      last: string | undefined,
-    ]
+    readonly [what: string, known: Partial<ClusterBackups>, verdict: string, message: string, last: string | undefined]
   >([
     ["nothing was asked for", {}, "False NoBackupYet", "create an EtcdBackupSchedule or an EtcdBackup", undefined],
     [

@@ -1,21 +1,21 @@
 import { describe, expect, test } from "vitest";
 import {
-  lookFromMs,
+  scheduleCursorMs,
   scheduleDecision,
-  type ScheduleMemory,
+  type ScheduleCursorState,
   type ScheduleObservation,
 } from "../../../../../operator/plan/backup/backup-schedule.ts";
 
 const at = (text: string): number => Date.parse(`2026-11-01T${text}Z`);
 
 describe("from when on the times of a schedule count", () => {
-  const memory: ScheduleMemory = {
+  const memory: ScheduleCursorState = {
     nowMs: at("10:30:00"),
     createdMs: at("09:00:00"),
     seen: "Current",
     nextMs: at("11:00:00"),
   };
-  test.each<readonly [what: string, change: Partial<ScheduleMemory>, from: number]>([
+  test.each<readonly [what: string, change: Partial<ScheduleCursorState>, from: number]>([
     ["a new one: from when it was made", { seen: "Never", nextMs: undefined }, at("09:00:00")],
     ["one that waits for its next time: from right before that", {}, at("11:00:00") - 1],
     [
@@ -31,7 +31,7 @@ describe("from when on the times of a schedule count", () => {
       at("10:00:00") - 1,
     ],
   ])("%s", (_what, change, from) => {
-    expect(lookFromMs({ ...memory, ...change })).toBe(from);
+    expect(scheduleCursorMs({ ...memory, ...change })).toBe(from);
   });
 });
 

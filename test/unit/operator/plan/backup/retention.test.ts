@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
-  beyondRetention,
+  expiredBackups,
   nextExpiryMs,
-  retainedBeyond,
-  type EndedBackup,
+  retainedExceptions,
+  type FinishedBackup,
   type Retention,
 } from "../../../../../operator/plan/backup/retention.ts";
 
@@ -15,16 +15,16 @@ const NOW = 1000 * HOUR;
  * `v9` is a verified backup of nine hours ago, `c9` a completed one, `f9` a failed one; `!` is being restored. `old:v9` is of
  * an earlier life of the cluster.
  */
-function backups(text: string): readonly EndedBackup[] {
+function backups(text: string): readonly FinishedBackup[] {
   const outcomes = { v: "Verified", c: "Completed", f: "Failed" } as const;
   return text
     .split(" ")
     .filter((word) => word !== "")
     .map((word) => {
-      const [life = "", rest = ""] = word.includes(":") ? word.split(":") : ["now", word];
+      const [incarnation = "", rest = ""] = word.includes(":") ? word.split(":") : ["now", word];
       return {
         name: word,
-        life,
+        incarnation,
         outcome: outcomes[rest[0] as "v" | "c" | "f"],
         endedMs: NOW - Number(rest.slice(1).replace("!", "")) * HOUR,
         isInUse: rest.endsWith("!"),
@@ -32,9 +32,9 @@ function backups(text: string): readonly EndedBackup[] {
     });
 }
 
-const newest = (some: readonly EndedBackup[]) => Math.max(...some.map(({ endedMs }) => endedMs));
-const verified = ({ outcome }: EndedBackup): boolean => outcome === "Verified";
-const good = ({ outcome }: EndedBackup): boolean => outcome !== "Failed";
+const newest = (some: readonly FinishedBackup[]) => Math.max(...some.map(({ endedMs }) => endedMs));
+const verified = ({ outcome }: FinishedBackup): boolean => outcome === "Verified";
+const good = ({ outcome }: FinishedBackup): boolean => outcome !== "Failed";
 
 describe("what is beyond a schedule's retention", () => {
   test.each<readonly [what: string, have: string, retention: Retention, gone: string]>([
@@ -60,13 +60,13 @@ describe("what is beyond a schedule's retention", () => {
     ["failures of each life apart", "v1 f2 f3 old:f4 old:v5", { keepLast: 1 }, "f3"],
     ["nothing of nothing", "", { keepLast: 1, maxAgeMs: HOUR }, ""],
   ])("%s", (_what, have, retention, gone) => {
-    const names = beyondRetention(backups(have), retention, NOW).map(({ name }) => name);
+    const names = expiredBackups(backups(have), retention, NOW).map(({ name }) => name);
     expect(names.join(" ")).toBe(gone);
   });
 
   const anyBackups = fc.array(
     fc.record({
-      life: fc.constantFrom("now", "old", "older"),
+      incarnation: fc.constantFrom("now", "old", "older"),
       outcome: fc.constantFrom("Verified" as const, "Completed" as const, "Failed" as const),
       endedMs: fc.integer({ min: 0, max: NOW }),
       isInUse: fc.boolean(),
@@ -82,8 +82,8 @@ describe("what is beyond a schedule's retention", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, at) => ({ ...backup, name: `b${String(at)}` }));
-        const gone = beyondRetention(all, retention, NOW).map(({ name }) => name);
-        const named = retainedBeyond(all, retention, NOW).map(({ name }) => name);
+        const gone = expiredBackups(all, retention, NOW).map(({ name }) => name);
+        const named = retainedExceptions(all, retention, NOW).map(({ name }) => name);
         const others = all.filter(({ name }) => !gone.includes(name) && !named.includes(name));
         expect(others.length).toBeLessThanOrEqual(retention.keepLast ?? Infinity);
         expect(others.filter((each) => !good(each) || NOW - each.endedMs >= (retention.maxAgeMs ?? Infinity))).toEqual(
@@ -98,10 +98,10 @@ describe("what is beyond a schedule's retention", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, at) => ({ ...backup, name: `b${String(at)}` }));
-        const gone = new Set(beyondRetention(all, retention, NOW));
+        const gone = new Set(expiredBackups(all, retention, NOW));
         const left = all.filter((backup) => !gone.has(backup));
         for (const life of ["now", "old", "older"]) {
-          const of = (some: readonly EndedBackup[]) => some.filter((backup) => backup.life === life);
+          const of = (some: readonly FinishedBackup[]) => some.filter((backup) => backup.incarnation === life);
           expect(newest(of(left).filter(verified))).toBe(newest(of(all).filter(verified)));
           if (!of(all).some(verified)) expect(newest(of(left).filter(good))).toBe(newest(of(all).filter(good)));
           // The newest verified one and those in use are on top of the count.
@@ -109,7 +109,7 @@ describe("what is beyond a schedule's retention", () => {
           expect(of(left).filter(good).length).toBeLessThanOrEqual((retention.keepLast ?? Infinity) + spared);
         }
         expect([...gone].some(({ isInUse }) => isInUse)).toBe(false);
-        expect(beyondRetention(left, retention, NOW)).toEqual([]);
+        expect(expiredBackups(left, retention, NOW)).toEqual([]);
       }),
     );
   });

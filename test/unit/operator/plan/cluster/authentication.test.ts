@@ -12,29 +12,29 @@ function secured(auth: Partial<Authentication>, mode: TlsMode = "Required", more
 const OUTDATED = { pods: [pod(0), pod(1), pod(2, { upToDate: false })] };
 
 test.each<readonly [situation: string, observation: Observation, step: string]>([
-  ["wanted and off", secured({ wanted: true, isOn: false }), "EnableAuth"],
+  ["wanted and off", secured({ desired: true, isOn: false }), "EnableAuth"],
   [
     "wanted while the application of an EtcdUser would be cut off",
-    secured({ wanted: true, isOn: false, waitsFor: "shop" }),
+    secured({ desired: true, isOn: false, waitsFor: "shop" }),
     "Wait ChangingAuthentication",
   ],
-  ["wanted and on", secured({ wanted: true, isOn: true }), "None AsWanted"],
-  ["not wanted and on", secured({ wanted: false, isOn: true }), "DisableAuth"],
-  ["not wanted and off", secured({ wanted: false, isOn: false }), "None AsWanted"],
+  ["wanted and on", secured({ desired: true, isOn: true }), "None AsWanted"],
+  ["not wanted and on", secured({ desired: false, isOn: true }), "DisableAuth"],
+  ["not wanted and off", secured({ desired: false, isOn: false }), "None AsWanted"],
   ["on, and nobody says what is wanted", secured({ isOn: true }), "None AsWanted"],
   [
     "wanted while a member takes plain clients",
-    secured({ wanted: true, isOn: false }, "Optional"),
+    secured({ desired: true, isOn: false }, "Optional"),
     "Wait ChangingAuthentication",
   ],
   [
     "wanted while nobody wants TLS alone",
-    secured({ wanted: true, isOn: false, lacksTls: true }, "Optional"),
+    secured({ desired: true, isOn: false, lacksTls: true }, "Optional"),
     "Wait TlsNeeded",
   ],
-  ["wanted, and no member says how it is", secured({ wanted: true }), "Wait ChangingAuthentication"],
-  ["wanted during a rollout", secured({ wanted: true, isOn: false }, "Required", OUTDATED), "DeletePod x-2"],
-  ["not wanted during a rollout", secured({ wanted: false, isOn: true }, "Required", OUTDATED), "DisableAuth"],
+  ["wanted, and no member says how it is", secured({ desired: true }), "Wait ChangingAuthentication"],
+  ["wanted during a rollout", secured({ desired: true, isOn: false }, "Required", OUTDATED), "DeletePod x-2"],
+  ["not wanted during a rollout", secured({ desired: false, isOn: true }, "Required", OUTDATED), "DisableAuth"],
   [
     "on while TLS is to go, and nobody has said that it may go off",
     secured({ isOn: true, keepsTls: true }, "Optional"),
@@ -42,7 +42,7 @@ test.each<readonly [situation: string, observation: Observation, step: string]>(
   ],
   [
     "not wanted, without a quorum",
-    secured({ wanted: false, isOn: true }, "Required", {
+    secured({ desired: false, isOn: true }, "Required", {
       members: undefined,
       pods: [pod(0), unreachable(1), unreachable(2)],
     }),
@@ -54,6 +54,6 @@ test.each<readonly [situation: string, observation: Observation, step: string]>(
 
 test("what is in flight goes on after authentication is off", () => {
   const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: 1, attempt: 1 } as const;
-  const observation = secured({ wanted: false, isOn: true }, "Required", { latched: { clusterId: "c1", operation } });
+  const observation = secured({ desired: false, isOn: true }, "Required", { recorded: { clusterId: "c1", operation } });
   expect(plan(observation).operation).toEqual(operation);
 });

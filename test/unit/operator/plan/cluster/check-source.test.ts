@@ -7,7 +7,7 @@ function decisionFor(etcdVersion) {
   const members = [
     { id: "1", name: "etcd-0", isNeighbor: true, peerUrls: ["http://etcd-0.etcd-headless:2380"], source },
   ];
-  const cluster = { name: "main", wanted: 3, tls: { mode: "Optional" } };
+  const cluster = { name: "main", desired: 3, tls: { mode: "Optional" } };
   return beginTakeOver({ cluster, members }, { release: "v3.6", hasTlsMode: true, quotaBytes: 2 ** 30 });
 }
 

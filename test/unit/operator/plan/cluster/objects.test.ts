@@ -25,9 +25,11 @@ function progressing(observation: Observation) {
 
 describe("the objects of a cluster", () => {
   test("are made after its finalizer, and before its pods", () => {
-    const fresh = { latched: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
+    const fresh = { recorded: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
     const objects = [service("Missing")];
-    expect(plan(observed(3, { ...fresh, objects, cluster: { held: false } })).step).toEqual({ kind: "AddFinalizer" });
+    expect(plan(observed(3, { ...fresh, objects, cluster: { hasFinalizer: false } })).step).toEqual({
+      kind: "AddFinalizer",
+    });
     expect(plan(observed(3, { ...fresh, objects })).step).toEqual(APPLY);
     expect(plan(observed(3, { ...fresh, objects: [service("AsWanted")] })).step.kind).toBe("ScaleStatefulSet");
   });
@@ -55,7 +57,7 @@ describe("what is refused", () => {
     const observation = observed(3, {
       objects: [service("Different")],
       refusals: [refusal(APPLY)],
-      cluster: { wanted: 2 },
+      cluster: { desired: 2 },
     });
     expect(plan(observation).step.kind).toBe("RemoveMember");
     expect(progressing(observation)).toMatchObject({
@@ -82,7 +84,7 @@ describe("what is refused", () => {
   });
 
   test("keeps a cluster from being begun with, if its pods would need it", () => {
-    const fresh = { latched: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
+    const fresh = { recorded: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
     const foreign = refusal(APPLY, { reason: "ForeignObject", message: "Service x-client is somebody else's" });
     const observation = observed(3, { ...fresh, objects: [service("Missing")], refusals: [foreign] });
     expect(plan(observation).step.kind).toBe("Wait");
@@ -91,7 +93,7 @@ describe("what is refused", () => {
 
   test("does not keep a lost member from being replaced when more pods are refused", () => {
     const scale = { kind: "ScaleStatefulSet", replicas: 5 } as const;
-    const lost = observed(3, { cluster: { wanted: 5 }, refusals: [refusal(scale)] });
+    const lost = observed(3, { cluster: { desired: 5 }, refusals: [refusal(scale)] });
     const pods = lost.pods.map((each) =>
       each.ordinal === 2 ? { ...each, ready: false, process: { kind: "Waiting", volume: "Empty" } as const } : each,
     );
@@ -115,7 +117,7 @@ test("an upgrade that waits for its turn leaves the StatefulSet alone, and nothi
     lastChange: "Spec",
     isRolling: false,
     pods: [{ upToDate: true, ready: true }],
-    isWell: true,
+    isHealthy: true,
     isStuck: false,
   } as const;
   const upgrade = { key: "ns/x", fleet: [other, { ...other, key: "ns/x" }] };

@@ -7,7 +7,7 @@ test("a restore retries for an hour from its first failure, across Jobs", () => 
   const restore = { metadata: {}, spec: {}, status: {} };
   const at = (minutes: number, reason?: string): string => {
     const nowMs = minutes * 60_000;
-    const fetch = { kind: "Running", trouble: reason && { reason, message: reason } };
+    const fetch = { kind: "Running", problem: reason && { reason, message: reason } };
     const step = followRestore({ nowMs, restore, fetch } as never, etcdCluster());
     if (step.kind === "Wait") restore.status = progressStatus(restore as never, step, nowMs);
     return step.kind;

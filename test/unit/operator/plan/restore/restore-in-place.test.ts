@@ -22,7 +22,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
     restore,
     cluster,
     source: { kind: "Wait", reason: "", message: "" },
-    leftClaims: [],
+    retainedClaims: [],
     recorded: [],
     check: { kind: "Missing" },
     fetch: { kind: "NotBegun" },

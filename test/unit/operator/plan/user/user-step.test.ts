@@ -33,8 +33,8 @@ function seen(different: Partial<UserObservation> = {}): UserObservation {
     user: made(),
     cluster: secured(),
     isReserved: false,
-    rival: undefined,
-    wanted: WANTED,
+    conflictingUser: undefined,
+    desired: WANTED,
     hasSecret: true,
   };
   return { ...base, account: WHOLE, ...different };
@@ -50,7 +50,7 @@ const words = (changes: readonly AccountChange[]): string => changes.map(({ kind
 
 describe("an EtcdUser", () => {
   test.each<readonly [situation: string, observation: UserObservation, step: string]>([
-    ["is latched before anything is made", seen({ user: etcdUser(), account: NOTHING }), "Latch"],
+    ["is latched before anything is made", seen({ user: etcdUser(), account: NOTHING }), "RecordTarget"],
     ["gets role and user", seen({ account: NOTHING }), "Change AddRole Grant Grant AddUser GiveRole"],
     [
       "goes on after a crash between two calls",
@@ -64,10 +64,10 @@ describe("an EtcdUser", () => {
     ],
     [
       "gets its Secret, too, while another role is not there yet",
-      seen({ hasSecret: false, wanted: { ...WANTED, roles: [ROLE, "readers"] } }),
+      seen({ hasSecret: false, desired: { ...WANTED, roles: [ROLE, "readers"] } }),
       "WriteSecret",
     ],
-    ["goes on asking for it then", seen({ wanted: { ...WANTED, roles: [ROLE, "readers"] } }), "Change GiveRole"],
+    ["goes on asking for it then", seen({ desired: { ...WANTED, roles: [ROLE, "readers"] } }), "Change GiveRole"],
     ["gets its Secret when it is there", seen({ hasSecret: false }), "WriteSecret"],
     ["is done then", seen(), "None"],
     [
@@ -75,8 +75,8 @@ describe("an EtcdUser", () => {
       seen({ user: made(true), account: { ...WHOLE, permissions: [MOTD] } }),
       "Repair Grant",
     ],
-    ["is looked at again while nobody answers", seen({ user: made(true), account: { trouble: "away" } }), "LookAgain"],
-    ["waits for members that answer", seen({ account: { trouble: "away" } }), "Wait ClusterUnavailable"],
+    ["is looked at again while nobody answers", seen({ user: made(true), account: { problem: "away" } }), "Requeue"],
+    ["waits for members that answer", seen({ account: { problem: "away" } }), "Wait ClusterUnavailable"],
     [
       "does not take over a user that it did not make",
       seen({ user: etcdUser(), account: { ...NOTHING, roles: ["a"] } }),
@@ -87,11 +87,11 @@ describe("an EtcdUser", () => {
       seen({ user: etcdUser(), account: { ...NOTHING, roles: [] } }),
       "Wait UserExists",
     ],
-    ["knows its own in a cluster that was restored", seen({ user: etcdUser(), account: WHOLE }), "Latch"],
+    ["knows its own in a cluster that was restored", seen({ user: etcdUser(), account: WHOLE }), "RecordTarget"],
     [
       "takes over a user there that an EtcdUser of another name has made",
       seen({ user: etcdUser(), account: { ...NOTHING, roles: ["kvorum.io/etcduser/former"] } }),
-      "Latch",
+      "RecordTarget",
     ],
     [
       "knows its own by the cluster's UID, not by its name",
@@ -99,11 +99,11 @@ describe("an EtcdUser", () => {
       "Wait UserExists",
     ],
     ["is never the operator", seen({ isReserved: true, account: NOTHING }), "Wait NameReserved"],
-    ["leaves a name to who has it", seen({ rival: "other" }), "Wait NameTaken"],
+    ["leaves a name to who has it", seen({ conflictingUser: "other" }), "Wait NameTaken"],
     ["waits for its cluster", seen({ cluster: undefined }), "Wait ClusterNotFound"],
     ["has no part in one that goes", seen({ cluster: secured({ deletionTimestamp: "now" }) }), "Wait ClusterDeleted"],
     ["waits during a pause", seen({ cluster: secured({}, { paused: true }) }), "Wait ClusterPaused"],
-    ["stays ready during a pause", seen({ user: made(true), cluster: secured({}, { paused: true }) }), "LookAgain"],
+    ["stays ready during a pause", seen({ user: made(true), cluster: secured({}, { paused: true }) }), "Requeue"],
     [
       "gets nothing where nobody signs",
       seen({ cluster: secured({}, { tls: { secrets: { members: { name: "m" }, operator: { name: "o" } } } }) }),
@@ -157,11 +157,11 @@ describe("what an account lacks", () => {
 
 describe("the deletion of an EtcdUser", () => {
   test.each<readonly [situation: string, args: Parameters<typeof userDeletionStep>, step: string]>([
-    ["looks first", [made(), secured()], "Look"],
+    ["looks first", [made(), secured()], "Observe"],
     ["takes user and role with it", [made(), secured(), WHOLE], "DeleteUser DeleteRole"],
     ["takes what is left", [made(), secured(), { ...WHOLE, roles: undefined }], "DeleteRole"],
     ["is done then", [made(), secured(), NOTHING], "Release"],
-    ["waits for members that answer", [made(), secured(), { trouble: "away" }], "Wait"],
+    ["waits for members that answer", [made(), secured(), { problem: "away" }], "Wait"],
     ["waits during a pause", [made(), secured({}, { paused: true })], "Wait"],
     ["does not wait for a cluster that is gone", [made(), undefined], "Release"],
     ["nor for one that goes", [made(), secured({ deletionTimestamp: "now" })], "Release"],
@@ -192,7 +192,7 @@ test("drift that is only to be reported stays until the spec changes, and certif
   const user = { ...ready, status: userStatus(ready, { reason: "Drifted", message: "" }, NOW_MS) };
   for (const each of [ready, user]) expect(tell(seen({ user: each, account }))).toBe("Wait Drifted");
   expect(userStep(seen({ user, account, hasSecret: false })).kind).toBe("WriteSecret");
-  expect(userStep(seen({ user, account: { trouble: "no leader" } })).kind).toBe("LookAgain");
+  expect(userStep(seen({ user, account: { problem: "no leader" } })).kind).toBe("Requeue");
   expect(userStep(seen({ user })).kind).toBe("None");
   const edited = { ...user, metadata: { ...user.metadata, generation: 7 } };
   expect(userStep(seen({ user: edited, account })).kind).toBe("Change");

@@ -4,8 +4,8 @@ import { probePod } from "../../../../../../operator/controllers/cluster/observe
 test("a probe keeps the progress of a running learner", async () => {
   const identity = { podName: "x-1", podUid: "p", clusterUid: "c", phase: "Running", volume: "Owned", progress: 7 };
   const ports = {
-    askPeer: async () => ({ status: 200, text: JSON.stringify(identity) }),
-    releases: { of: () => "1.0.0" },
+    requestPeer: async () => ({ status: 200, text: JSON.stringify(identity) }),
+    podVersions: { get: () => "1.0.0" },
     members: { of: () => ({ maintenance: { status: async () => ({ isLearner: true, leader: 1n, errors: [] }) } }) },
   };
   const pod = { metadata: { uid: "p" }, spec: { containers: [] }, status: { podIP: "127.0.0.1" } };

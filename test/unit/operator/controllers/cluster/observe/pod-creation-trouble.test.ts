@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { podCreationTrouble } from "../../../../../../operator/controllers/cluster/observe/pod-creation-trouble.ts";
+import { podCreationProblem } from "../../../../../../operator/controllers/cluster/observe/pod-creation-trouble.ts";
 import { KubeError } from "../../../../../../operator/kube/kube-error.ts";
 
 const SET = { metadata: { name: "x", namespace: "a", uid: "s1", resourceVersion: "1" }, spec: { replicas: 3 } };
@@ -15,7 +15,7 @@ const event = (reason: string, minute: number, uid = "s1") => ({
 function trouble(pods: number, items: readonly unknown[] | KubeError): Promise<string | undefined> {
   const list = () =>
     items instanceof Error ? Promise.reject(items) : Promise.resolve({ items, resourceVersion: "1" });
-  return podCreationTrouble({ client: { list } } as never, SET as never, pods);
+  return podCreationProblem({ client: { list } } as never, SET as never, pods);
 }
 
 test.each([

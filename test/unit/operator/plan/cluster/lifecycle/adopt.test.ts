@@ -5,7 +5,7 @@ import { Story } from "../../../../../simulation/operator/story.ts";
 import { leftWorld, slotAt } from "../../../../../simulation/operator/world.ts";
 import { NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
 
-const left = (ordinal: number): Claim => claim(ordinal, { isOurs: false, formerUid: "former" });
+const left = (ordinal: number): Claim => claim(ordinal, { isOwned: false, formerUid: "former" });
 
 /** A pod on a volume of that cluster, which an EtcdCluster of that UID has left. */
 function onLeft(ordinal: number, clusterId = "c1", clusterUid = "former"): Pod {
@@ -16,7 +16,7 @@ function onLeft(ordinal: number, clusterId = "c1", clusterUid = "former"): Pod {
 /** An EtcdCluster without an id, beside the claims of another one. */
 function fresh(different: Parameters<typeof observed>[1] = {}): Observation {
   return observed(3, {
-    latched: {},
+    recorded: {},
     statefulSet: { replicas: 3, templateObserved: true },
     members: undefined,
     ...different,
@@ -87,7 +87,7 @@ test("the first member waits a minute for a word of the others", () => {
     startedMs: NOW_MS - 60_000,
     attempt: 1,
   } as const;
-  expect(plan(fresh({ pods, latched: { operation } })).step).toEqual({
+  expect(plan(fresh({ pods, recorded: { operation } })).step).toEqual({
     kind: "GrantAdopt",
     pod: "x-0",
     podUid: "p0",
@@ -102,7 +102,7 @@ test("whoever comes late goes on too, if it is of the same cluster, and disturbs
   const late = (clusterId: string): Observation =>
     observed(3, {
       cluster: { adopt: "former" },
-      latched: { clusterId: "c1", operation },
+      recorded: { clusterId: "c1", operation },
       pods: [pod(0), pod(1), onLeft(2, clusterId)],
     });
   expect(plan(late("c1"))).toMatchObject({ step: { kind: "GrantAdopt", pod: "x-2" }, operation });
@@ -132,16 +132,16 @@ test("a wish that is taken back half-way leaves nobody behind", () => {
   });
   expect(story.untilSettled().at(-1)).toBe("Wait ForeignVolume");
   const { adopt: _, ...cluster } = fresh().cluster;
-  const late = { ...fresh({ latched: { clusterId: "c1" }, pods: [pod(0), onLeft(1), onLeft(2)] }), cluster };
+  const late = { ...fresh({ recorded: { clusterId: "c1" }, pods: [pod(0), onLeft(1), onLeft(2)] }), cluster };
   expect(plan(late).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
 });
 
 test("fewer members than there are volumes, and the first volume gone: nobody is founded beside the others", () => {
-  const { adopt: _, ...cluster } = fresh({ cluster: { wanted: 1 } }).cluster;
+  const { adopt: _, ...cluster } = fresh({ cluster: { desired: 1 } }).cluster;
   const rest = { ...fresh({ pods: [], claims: [left(1), left(2)] }), cluster };
   expect(plan(rest).reason).toBe("ForeignVolume");
-  const filling = { store: "s", hasStore: true, job: { kind: "Missing" } } as const;
-  expect(plan({ ...rest, filling, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
+  const seedRestore = { store: "s", hasStore: true, job: { kind: "Missing" } } as const;
+  expect(plan({ ...rest, seedRestore, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
 });
 
 test("a pod of the former cluster that still runs on a silent node founds nothing", () => {

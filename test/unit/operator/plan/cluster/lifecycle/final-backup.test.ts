@@ -37,7 +37,7 @@ function next(volumeBackups: readonly DeletionBackup[], given: Case): string {
   } as const;
   const { step, reason } = plan({
     ...observed(voters, { cluster: { deletion }, statefulSet: undefined, pods: [], members: undefined }),
-    latched: { clusterId: "c1", voters, learners },
+    recorded: { clusterId: "c1", voters, learners },
     claims: Array.from({ length: claims }, (_, ordinal) => claim(ordinal)),
     ...different,
   });
@@ -80,11 +80,11 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
   ["a last backup that lacks part of the log", [], { final: backup(0, "Unreadable") }, "keep the claims"],
   ["the compared backups go after the last one", WHOLE, { final: backup(0, "Whole") }, "DeleteBackup"],
   ["the claims go last", [], { final: backup(0, "Whole") }, "DeleteClaim"],
-  ["a cluster that never ran", [], { different: { latched: {} } }, "keep the claims"],
+  ["a cluster that never ran", [], { different: { recorded: {} } }, "keep the claims"],
   [
     "a restore that is under way",
     [],
-    { different: { replacement: { isAsked: false, begun: { isGivenUp: false, hasWayBack: true } } } },
+    { different: { replacement: { isRequested: false, begun: { isAbandoned: false, canRollBack: true } } } },
     "keep the claims",
   ],
 ])("%s", (_name, backups, given, expected) => {

@@ -40,10 +40,10 @@ test("a learner is backed up too, and does not count towards a majority", () => 
 
 test("a member that is starting is waited for, but not for ever", () => {
   const first = asked({}, pod(1, { process: { kind: "Starting" } }));
-  const latched = { ...first.latched, members: memberTable(first) };
+  const recorded = { ...first.recorded, members: memberTable(first) };
   expect(plan(first).message).toContain("x-1 is starting");
-  expect(plan({ ...first, latched, nowMs: NOW_MS + 119_000 }).step.kind).toBe("Wait");
-  expect(plan({ ...first, latched, nowMs: NOW_MS + 120_000 }).step).toMatchObject({ kind: "BeginReplacement" });
+  expect(plan({ ...first, recorded, nowMs: NOW_MS + 119_000 }).step.kind).toBe("Wait");
+  expect(plan({ ...first, recorded, nowMs: NOW_MS + 120_000 }).step).toMatchObject({ kind: "BeginReplacement" });
 });
 
 test.each<readonly [what: string, second: Pod, volumes: readonly number[] | undefined]>([
@@ -57,11 +57,11 @@ test.each<readonly [what: string, second: Pod, volumes: readonly number[] | unde
 test("a survivor's backup is not restored over a quorum that only the operator cannot reach", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
   expect(plan({ ...asked(), pods }).step.kind).toBe("Wait");
-  expect(plan(observed(3, { pods, replacement: { isAsked: true, isOfSurvivor: true } })).step.kind).toBe("Wait");
+  expect(plan(observed(3, { pods, replacement: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe("Wait");
 });
 
 test("without a quorum, a pod that cannot be made is named with the API server's words", () => {
-  const statefulSet = { replicas: 3, templateObserved: true, trouble: "exceeded quota" };
+  const statefulSet = { replicas: 3, templateObserved: true, problem: "exceeded quota" };
   const { message } = plan(observed(3, { members: undefined, pods: [survivor(2)], statefulSet }));
   expect(message).toContain("x-0 has no pod (exceeded quota)");
 });

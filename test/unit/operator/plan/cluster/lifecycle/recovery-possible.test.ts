@@ -26,7 +26,7 @@ test("a member that was cut off long before the others were lost is said to lack
   const cutOff = observed(3, { nowMs: NOW_MS - 3_600_000, pods: [...ahead, survivor(2, 2, 17)] });
   const lost = observed(3, { members: undefined, pods: [survivor(2, 2, 17)] });
   const members = memberTable(lost, memberTable(cutOff, memberTable(observed(3))));
-  expect(recoveryPossible({ ...lost, latched: { ...lost.latched, members } }, LOST).message).toContain(
+  expect(recoveryPossible({ ...lost, recorded: { ...lost.recorded, members } }, LOST).message).toContain(
     "x-2 has revision 7, term 2, last contact 2026-01-02T02:04:05Z; later revisions would be lost (at least 493)",
   );
 });

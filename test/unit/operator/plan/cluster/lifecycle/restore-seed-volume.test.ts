@@ -8,11 +8,11 @@ import { claim, NOW_MS, observed, unreachable, waiting } from "../../observed.ts
 /** A cluster of three that begins with a backup and has nothing yet. */
 function restoring(job: JobOutcome, different: Partial<Observation> = {}): Observation {
   return observed(0, {
-    cluster: { wanted: 3, restore: true },
-    latched: {},
+    cluster: { desired: 3, restore: true },
+    recorded: {},
     statefulSet: undefined,
     members: undefined,
-    filling: { store: "s", hasStore: true, job },
+    seedRestore: { store: "s", hasStore: true, job },
     ...different,
   });
 }
@@ -32,7 +32,7 @@ const failed = (reason: string, agoMs: number): JobOutcome => {
   return { kind: "Failed", endedMs: NOW_MS - agoMs, isOver: true, reason, message: "why" };
 };
 const empty = [claim(0)];
-const filled = [claim(0, { isFilled: true })];
+const filled = [claim(0, { isRestored: true })];
 const pods = { statefulSet: { replicas: 3, templateObserved: true } };
 
 describe("a cluster that begins with a backup", () => {
@@ -57,7 +57,7 @@ describe("a cluster that begins with a backup", () => {
     ["does not take what was done to a claim that is gone for the next one", restoring(done), "DeleteRestoreJob"],
     [
       "waits for a store",
-      restoring(missing, { filling: { store: "s", hasStore: false, job: missing } }),
+      restoring(missing, { seedRestore: { store: "s", hasStore: false, job: missing } }),
       "Wait RestoreFailed",
     ],
     [
@@ -74,7 +74,7 @@ describe("a cluster that begins with a backup", () => {
     ["but again", restoring(failed("StoreRefused", 300_000), { claims: empty }), "DeleteRestoreJob"],
     [
       "touches no claim of an earlier cluster",
-      restoring(missing, { claims: [claim(0, { isOurs: false })] }),
+      restoring(missing, { claims: [claim(0, { isOwned: false })] }),
       "Wait ForeignVolume",
     ],
     [
@@ -101,7 +101,7 @@ describe("a cluster that begins with a backup", () => {
       restoring(missing, {
         ...pods,
         claims: empty,
-        latched: { seed: { podUid: "p9", started: false } },
+        recorded: { seed: { podUid: "p9", started: false } },
         pods: [waiting(0, "Empty")],
       }),
       "Scale 0",
@@ -111,7 +111,7 @@ describe("a cluster that begins with a backup", () => {
       restoring(missing, {
         ...pods,
         claims: empty,
-        latched: { seed: { podUid: "p9", started: true } },
+        recorded: { seed: { podUid: "p9", started: true } },
         pods: [waiting(0, "Empty")],
       }),
       "Wait BootstrapInterrupted",

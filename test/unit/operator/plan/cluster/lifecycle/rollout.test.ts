@@ -12,7 +12,7 @@ const SILENT = { kind: "Unreachable" } as const;
 
 function decide(different: Partial<Pod>, members: readonly MemberStatus[] = []) {
   const pods = [pod(0, { upToDate: false }), pod(1), pod(2, different)];
-  return plan(observed(3, { pods, latched: { clusterId: "c1", members } }));
+  return plan(observed(3, { pods, recorded: { clusterId: "c1", members } }));
 }
 
 test.each<[string, Partial<Pod>, string]>([
@@ -27,7 +27,7 @@ test.each<[string, Partial<Pod>, string]>([
     { ready: false, sinceMs: ago(10), process: { kind: "Starting" } },
     "RolloutStalled",
   ],
-  ["crashes for two minutes", { ready: false, sinceMs: ago(2), process: SILENT, trouble: "Error" }, "RolloutStalled"],
+  ["crashes for two minutes", { ready: false, sinceMs: ago(2), process: SILENT, problem: "Error" }, "RolloutStalled"],
   [
     "runs in silence for two minutes",
     { ready: false, sinceMs: ago(2), process: SILENT, silentSinceMs: ago(2) },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { upgradeTurn } from "../../../../../../operator/plan/cluster/lifecycle/upgrade-turn.ts";
+import { nextClusterToUpgrade } from "../../../../../../operator/plan/cluster/lifecycle/upgrade-turn.ts";
 import type { FleetCluster } from "../../../../../../operator/plan/cluster/lifecycle/upgrade.ts";
 
 const OLD = { upToDate: false, ready: true };
@@ -12,7 +12,7 @@ const waiting = (key: string, different: Partial<FleetCluster> = {}): FleetClust
   lastChange: "Spec",
   isRolling: false,
   pods: [NEW, NEW, NEW],
-  isWell: true,
+  isHealthy: true,
   isStuck: false,
   ...different,
 });
@@ -25,10 +25,14 @@ test.each<[name: string, fleet: readonly FleetCluster[], turn: string | undefine
   ["the first by name begins", [waiting("b/x"), waiting("a/y")], "a/y"],
   ["the one that is rolled stays at it", [waiting("a/x"), rolling("b/x")], "b/x"],
   ["also before it has begun", [waiting("a/x"), rolling("b/x", { isRolling: false })], "b/x"],
-  ["also when it is not well", [waiting("a/x"), rolling("b/x", { isWell: false })], "b/x"],
-  ["those that are well go first", [waiting("a/x", { isWell: false }), waiting("b/x")], "b/x"],
-  ["then the others", [waiting("b/x", { isWell: false }), waiting("a/x", { isWell: false })], "a/x"],
-  ["one that is stuck is passed over", [waiting("a/x", { isStuck: true }), waiting("b/x", { isWell: false })], "b/x"],
+  ["also when it is not well", [waiting("a/x"), rolling("b/x", { isHealthy: false })], "b/x"],
+  ["those that are well go first", [waiting("a/x", { isHealthy: false }), waiting("b/x")], "b/x"],
+  ["then the others", [waiting("b/x", { isHealthy: false }), waiting("a/x", { isHealthy: false })], "a/x"],
+  [
+    "one that is stuck is passed over",
+    [waiting("a/x", { isStuck: true }), waiting("b/x", { isHealthy: false })],
+    "b/x",
+  ],
   ["and comes last", [waiting("b/x", { isStuck: true }), done], "b/x"],
   ["one that is stuck with old pods holds up nobody", [waiting("a/x"), rolling("b/x", { isStuck: true })], "a/x"],
   [
@@ -38,5 +42,5 @@ test.each<[name: string, fleet: readonly FleetCluster[], turn: string | undefine
   ],
   ["a spec that asks for another template has nothing to do with it", [waiting("a/x", { change: "Spec" })], undefined],
 ])("%s", (_name, fleet, turn) => {
-  expect(upgradeTurn(fleet)).toBe(turn);
+  expect(nextClusterToUpgrade(fleet)).toBe(turn);
 });

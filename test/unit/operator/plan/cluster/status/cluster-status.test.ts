@@ -59,16 +59,16 @@ function observed(more: Partial<Observation> = {}): Observation {
     name: "example",
     uid: "uid",
     generation: 4,
-    wanted: 3,
+    desired: 3,
     paused: false,
-    held: true,
+    hasFinalizer: true,
     restore: false,
     tls: { mode: "Disabled" },
   };
   return {
     nowMs: NOW_MS,
     cluster: wanted,
-    latched: { clusterId: CLUSTER_ID },
+    recorded: { clusterId: CLUSTER_ID },
     statefulSet: { replicas: 3, templateObserved: true },
     pods: [pod(0), pod(1), pod(2)],
     claims: [],
@@ -179,7 +179,7 @@ describe("the status of a cluster", () => {
     ],
     [
       "that has no first member yet is not founded, and not degraded",
-      observed({ latched: {}, pods: [pod(0, { kind: "Waiting", volume: "Empty" })], members: undefined }),
+      observed({ recorded: {}, pods: [pod(0, { kind: "Waiting", volume: "Empty" })], members: undefined }),
       { step: { kind: "Wait", retryMs: 1000 }, reason: "Bootstrapping", message: "example-0 is being started" },
       {
         Available: "False NotFounded",
@@ -202,7 +202,7 @@ describe("the status of a cluster", () => {
     [
       "that sleeps says so everywhere",
       observed({
-        cluster: { ...observed().cluster, wanted: 0 },
+        cluster: { ...observed().cluster, desired: 0 },
         pods: [],
         members: undefined,
       }),
@@ -343,7 +343,7 @@ describe("events of a cluster", () => {
 
   test("an even size is warned of once for each change of the spec", () => {
     const even = observed({
-      cluster: { ...observed().cluster, generation: 5, wanted: 4 },
+      cluster: { ...observed().cluster, generation: 5, desired: 4 },
     });
     expect(eventsOf(observed(), even)).toEqual(["EvenSize"]);
     expect(eventsOf(even, even)).toEqual([]);
