@@ -1,6 +1,6 @@
 import { delimiter, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { errorChainMessages } from "./causes.ts";
+import { errorChainMessages } from "./error-chain-messages.ts";
 import { DemoError } from "./demo/demo-error.ts";
 import { runDemo, tearDown } from "./demo/run-demo.ts";
 import { KVORUM } from "./demo/shell.ts";

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { flagsReference } from "../server/config/flags-reference.ts";
+import { flagsReference } from "../server/config/flags/flags-reference.ts";
 import { dashboardJson } from "./dashboard/dashboard-json.ts";
 import { generateCrds } from "./generate-crds.ts";
 import { repositoryRoot } from "./repository-root.ts";

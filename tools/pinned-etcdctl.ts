@@ -1,4 +1,4 @@
-import { errorChainMessages } from "./causes.ts";
+import { errorChainMessages } from "./error-chain-messages.ts";
 import { etcdctlBinary } from "./etcd-binaries.ts";
 
 /** `node tools/pinned-etcdctl.ts`: fetches the pinned etcdctl unless it is in the cache, and prints only its path. */

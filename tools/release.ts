@@ -3,14 +3,14 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
-import { withFileLock } from "./kubernetes/one-at-a-time.ts";
+import { withFileLock } from "./kubernetes/file-lock.ts";
 import { imageSbom } from "./release/image-sbom.ts";
 import { parseBaseImage, isPinned } from "./release/pinned-base.ts";
 import { allCrds, checksums, packChart, packClient } from "./release/release-files.ts";
 import { LOCAL_BASE, releaseImage, requireImageBuilder } from "./release/release-image.ts";
 import { releaseNotes } from "./release/release-notes.ts";
 import { validateRelease, type ReleaseRequest } from "./release/release.ts";
-import { declaredVersions } from "./release/stated-versions.ts";
+import { declaredVersions } from "./release/declared-versions.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 interface Options extends ReleaseRequest {

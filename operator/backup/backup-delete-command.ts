@@ -1,8 +1,8 @@
-import { deleteBackup } from "./delete-backup.ts";
-import type { StoreFlags } from "./open-store.ts";
-import type { JobEnvironment } from "./job-result.ts";
-import { runJob } from "./run-job.ts";
-import { readStoredManifest } from "./stored-manifest.ts";
+import { deleteBackup } from "./operations/delete-backup.ts";
+import type { StoreFlags } from "./store/open-store.ts";
+import type { JobEnvironment } from "./job/job-result.ts";
+import { runJob } from "./job/run-job.ts";
+import { readStoredManifest } from "./operations/stored-manifest.ts";
 
 /** What `kvorum-operator backup-delete` is told. */
 export interface BackupDeleteFlags extends StoreFlags {

@@ -1,9 +1,9 @@
 import { readCatalogs } from "./archive/catalog.ts";
 import { windowsOf } from "./archive/coverage.ts";
-import { findLatestBackup } from "./find-latest.ts";
-import type { StoreFlags } from "./open-store.ts";
-import type { JobEnvironment } from "./job-result.ts";
-import { runJob } from "./run-job.ts";
+import { findLatestBackup } from "./operations/find-latest-backup.ts";
+import type { StoreFlags } from "./store/open-store.ts";
+import type { JobEnvironment } from "./job/job-result.ts";
+import { runJob } from "./job/run-job.ts";
 
 /** The result has to fit into a termination message. */
 const MAX_CAUSE_LENGTH = 500;

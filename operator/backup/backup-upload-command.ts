@@ -1,12 +1,12 @@
 import { currentRevision, isCertificateRefusal, isLoginRefusal } from "../etcd/external-etcd.ts";
 import type { ClientTls, UserLogin } from "../etcd/snapshot-source.ts";
-import type { ArchiveTarget } from "../types/archive-schema.ts";
-import { parseSnapshotKey } from "../types/backup-layout.ts";
-import { JobError, toJobError } from "./job-error.ts";
-import { objectUri, type StoreFlags } from "./open-store.ts";
-import type { JobEnvironment } from "./job-result.ts";
-import { runJob } from "./run-job.ts";
-import { takeBackup } from "./take-backup.ts";
+import type { ArchiveTarget } from "../types/backup/archive-schema.ts";
+import { parseSnapshotKey } from "../types/backup/backup-layout.ts";
+import { JobError, toJobError } from "./job/job-error.ts";
+import { objectUri, type StoreFlags } from "./store/open-store.ts";
+import type { JobEnvironment } from "./job/job-result.ts";
+import { runJob } from "./job/run-job.ts";
+import { takeBackup } from "./operations/take-backup.ts";
 
 /** What `kvorum-operator backup-upload` is told. */
 export interface BackupUploadFlags extends StoreFlags {

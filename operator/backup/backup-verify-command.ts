@@ -1,7 +1,7 @@
-import type { StoreFlags } from "./open-store.ts";
-import type { JobEnvironment } from "./job-result.ts";
-import { runJob } from "./run-job.ts";
-import { verifyBackup } from "./verify-backup.ts";
+import type { StoreFlags } from "./store/open-store.ts";
+import type { JobEnvironment } from "./job/job-result.ts";
+import { runJob } from "./job/run-job.ts";
+import { verifyBackup } from "./operations/verify-backup.ts";
 
 /** What `kvorum-operator backup-verify` is told. */
 export interface BackupVerifyFlags extends StoreFlags {

@@ -1,8 +1,8 @@
-import type { StoreFlags } from "./open-store.ts";
-import { prepareReplacement } from "./prepare-replacement.ts";
-import { restoreFetch } from "./restore-fetch.ts";
-import type { JobEnvironment } from "./job-result.ts";
-import { runJob } from "./run-job.ts";
+import type { StoreFlags } from "./store/open-store.ts";
+import { prepareReplacement } from "./restore/prepare-replacement.ts";
+import { restoreFetch } from "./restore/restore-fetch.ts";
+import type { JobEnvironment } from "./job/job-result.ts";
+import { runJob } from "./job/run-job.ts";
 
 /** What `kvorum-operator restore-fetch` is told. */
 export interface RestoreFetchFlags extends StoreFlags {

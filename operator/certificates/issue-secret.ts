@@ -1,10 +1,10 @@
 import { issueCertificate, type IssuedCertificate } from "../../server/host/x509/issue-certificate.ts";
-import { certificateSubject, type DesiredCertificate } from "../resources/cluster-certificates.ts";
+import { certificateSubject, type DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { expiryMs, trustBundle } from "../plan/tls/ca-rotation.ts";
 import { CA_LIFETIME_MS, CLOCK_SKEW_MS } from "../plan/tls/certificate-lifetime.ts";
 import { hostNames } from "./host-name.ts";
-import { evaluateCertificate, certificateHosts, MISSING_HOSTS } from "./judge-certificate.ts";
-import { toCACertificate, parseLeafCertificate } from "./leaf-in.ts";
+import { evaluateCertificate, certificateHosts, MISSING_HOSTS } from "./evaluate-certificate.ts";
+import { toCACertificate, parseLeafCertificate } from "./parse-leaf-certificate.ts";
 import {
   secretCertificate,
   CHAIN_KEY,
@@ -15,7 +15,7 @@ import {
   secretTrustedCAs,
   type SecretData,
 } from "./secret-data.ts";
-import { parseClusterCAs, signingCAData } from "./succession.ts";
+import { parseClusterCAs, signingCAData } from "./ca-secret.ts";
 
 /** Hosts that a certificate goes on naming when another one joins them: nodes whose pods have moved still lead to members. */
 const MAX_FORMER_HOSTS = 50;

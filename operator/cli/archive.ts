@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
 import type { ArchiveVerifyFlags } from "../backup/archive/archive-verify-command.ts";
-import { durationMs } from "../types/duration.ts";
+import { durationMs } from "../types/schema/duration.ts";
 import { PORTS } from "../types/names.ts";
 import { addStoreLocationFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";

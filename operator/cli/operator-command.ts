@@ -9,7 +9,7 @@ import { addBackupDeleteCommand } from "./backup-delete.ts";
 import { addBackupFindCommand } from "./backup-find.ts";
 import { addBackupUploadCommand } from "./backup-upload.ts";
 import { addBackupVerifyCommand } from "./backup-verify.ts";
-import { JobFailedError } from "./job-failed.ts";
+import { JobFailedError } from "./job-failed-error.ts";
 import { addRehearseCommand } from "./rehearse.ts";
 import { addRestoreFetchCommand } from "./restore-fetch.ts";
 import { addRunCommand } from "./run-command.ts";

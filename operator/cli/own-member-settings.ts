@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { TLS_FOLDER } from "../resources/tls-mode.ts";
+import { TLS_FOLDER } from "../resources/tls/tls-mode.ts";
 import { hostUrl, peerHostSuffix, PORTS } from "../types/names.ts";
 
 /** The variables with which etcdctl reaches the member of its own pod over TLS. Empty outside such a pod. */

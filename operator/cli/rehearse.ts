@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Command } from "commander";
-import type { RehearseOptions } from "../backup/rehearsal/rehearse.ts";
-import type { JobEnvironment } from "../backup/job-result.ts";
+import type { RehearseOptions } from "../backup/restore/rehearse.ts";
+import type { JobEnvironment } from "../backup/job/job-result.ts";
 import { PORTS } from "../types/names.ts";
 import { runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
@@ -37,10 +37,10 @@ function findProgramFolder(): string {
 }
 
 async function runRehearsal(options: RehearseOptions, environment: JobEnvironment): Promise<number> {
-  const { rehearse } = await import("../backup/rehearsal/rehearse.ts");
-  const { toJobError } = await import("../backup/job-error.ts");
-  const { failedResult, finishJob } = await import("../backup/job-result.ts");
-  const { createJobDependencies } = await import("../backup/job-world.ts");
+  const { rehearse } = await import("../backup/restore/rehearse.ts");
+  const { toJobError } = await import("../backup/job/job-error.ts");
+  const { failedResult, finishJob } = await import("../backup/job/job-result.ts");
+  const { createJobDependencies } = await import("../backup/job/job-dependencies.ts");
   const result = await rehearse(options, environment.log).then(
     (outcome) => ({ ok: true, command: "rehearse", ...outcome }) as const,
     (error: unknown) => failedResult(toJobError(error)),

@@ -12,7 +12,7 @@ import { HealthServer } from "../observability/health-server.ts";
 import { operatorLogger, type Logger } from "../observability/logger.ts";
 import { OperatorMetrics } from "../observability/operator-metrics.ts";
 import { Registry } from "../observability/registry.ts";
-import type { OperatorComponents, RunningControllers } from "./operator-parts.ts";
+import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
 import { startControllers } from "./start-controllers.ts";
 
 /** The lease that operators of one Kubernetes cluster are elected by. */

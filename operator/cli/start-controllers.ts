@@ -5,11 +5,11 @@ import { OPERATOR_VERSION } from "../config/version.ts";
 import { EndpointClients } from "../etcd/endpoint-clients.ts";
 import { peerRequest } from "../etcd/peer-request.ts";
 import { generatePermitKey, PermitSigner } from "../etcd/permit-signer.ts";
-import { PodVersionCache } from "../etcd/release-memory.ts";
+import { PodVersionCache } from "../etcd/pod-version-cache.ts";
 import { Applier } from "../kube/applier.ts";
 import { permitKey } from "../kube/permit-key.ts";
 import { podNamespace } from "./in-cluster-connection.ts";
-import type { OperatorComponents, RunningControllers } from "./operator-parts.ts";
+import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
 
 /** Starts everything that acts. Called once, when this process has become the leader. */
 export async function startControllers(components: OperatorComponents): Promise<RunningControllers> {

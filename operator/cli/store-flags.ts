@@ -1,7 +1,7 @@
 import type { Command } from "commander";
-import type { StoreFlags } from "../backup/open-store.ts";
-import type { JobEnvironment } from "../backup/job-result.ts";
-import { JobFailedError } from "./job-failed.ts";
+import type { StoreFlags } from "../backup/store/open-store.ts";
+import type { JobEnvironment } from "../backup/job/job-result.ts";
+import { JobFailedError } from "./job-failed-error.ts";
 import type { Terminal } from "./terminal.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { durationMs } from "../types/duration.ts";
+import { durationMs } from "../types/schema/duration.ts";
 
 /** A place to listen at. */
 export interface ListenAddress {

@@ -4,7 +4,7 @@ import { WorkQueue, type WorkResult } from "../kube/work-queue.ts";
 import type { Logger } from "../observability/logger.ts";
 import type { OperatorMetrics } from "../observability/operator-metrics.ts";
 import { feedBackupQueues } from "./backup/backup-queues.ts";
-import type { ControllerDependencies } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-dependencies.ts";
 import { EtcdBackupController } from "./backup/etcd-backup-controller.ts";
 import { EtcdBackupScheduleController } from "./backup/etcd-backup-schedule-controller.ts";
 import { EtcdClusterController } from "./cluster/etcd-cluster-controller.ts";

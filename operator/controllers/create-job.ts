@@ -2,7 +2,7 @@ import { jobKind } from "../kube/kinds.ts";
 import { isFault } from "../kube/kube-error.ts";
 import type { Job } from "../resources/kubernetes-objects.ts";
 import type { StoredJob } from "./backup/backup-job-outcome.ts";
-import type { ControllerDependencies } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-dependencies.ts";
 
 /** Makes a Job; one that was made before a crash is taken as it is. False: there is one of that name that is not ours. */
 export async function createJob(

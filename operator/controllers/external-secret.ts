@@ -1,6 +1,6 @@
 import { secretKind } from "../kube/kinds.ts";
 import { LABELS } from "../types/names.ts";
-import type { ControllerDependencies } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-dependencies.ts";
 
 /** A Secret's data in base64, or why it cannot be used. */
 export type ExternalSecret =

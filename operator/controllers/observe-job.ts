@@ -1,8 +1,8 @@
 import type { JobOutcome } from "../plan/backup/job-outcome.ts";
 import { jobOutcome, type StoredJob } from "./backup/backup-job-outcome.ts";
 import type { StoredPod } from "./cluster/cluster-objects.ts";
-import type { ControllerDependencies } from "./controller-world.ts";
-import { creationFailure } from "./cluster/observe/pod-creation-trouble.ts";
+import type { ControllerDependencies } from "./controller-dependencies.ts";
+import { creationFailure } from "./cluster/observe/pod-creation-problem.ts";
 
 /** A Job that has no pod after this time is asked why. */
 const POD_EXPECTED_MS = 10_000;

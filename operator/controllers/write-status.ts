@@ -5,7 +5,7 @@ import type { ResourceKind } from "../kube/resource-kind.ts";
 import { conditionEvent } from "../plan/cluster/status/condition-event.ts";
 import type { Condition } from "../types/condition.ts";
 import { EVENT_REASONS } from "../types/event-reason.ts";
-import type { ControllerDependencies } from "./controller-world.ts";
+import type { ControllerDependencies } from "./controller-dependencies.ts";
 
 interface WithConditions extends KubeObject {
   readonly status?: { readonly conditions?: readonly Condition[] };

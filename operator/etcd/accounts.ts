@@ -1,5 +1,5 @@
 import type { Client } from "../../server/client/client.ts";
-import type { AccountChange, KeyPermission, UserAccount } from "../types/user-account.ts";
+import type { AccountChange, KeyPermission, UserAccount } from "../types/user/user-account.ts";
 import { AUTH_TIMEOUT_MS } from "./authentication.ts";
 import { toEtcdResult, succeeded, type EtcdFailureKind, type EtcdResult } from "./etcd-failure.ts";
 import { newPassword } from "./password.ts";

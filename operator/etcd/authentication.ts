@@ -1,5 +1,5 @@
 import type { Client } from "../../server/client/client.ts";
-import { ROOT_USER } from "../types/user-names.ts";
+import { ROOT_USER } from "../types/user/user-names.ts";
 import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 /** All of it goes through the log, also what only asks. */

@@ -1,6 +1,6 @@
 import type { HexId } from "../types/hex-id.ts";
-import type { MemberSpace } from "../types/running-member.ts";
-import { connectionErrorMessage } from "./no-answer.ts";
+import type { MemberSpace } from "../types/cluster/running-member.ts";
+import { connectionErrorMessage } from "./connection-error-message.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
 

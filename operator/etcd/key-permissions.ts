@@ -1,6 +1,6 @@
-import { prefixEnd } from "../../server/client/key-range-end.ts";
-import type { UserPermission } from "../types/etcd-user.ts";
-import type { KeyPermission } from "../types/user-account.ts";
+import { prefixEnd } from "../../server/client/prefix-end.ts";
+import type { UserPermission } from "../types/user/etcd-user.ts";
+import type { KeyPermission } from "../types/user/user-account.ts";
 
 /** etcd's sign for the first key, and as the end of a range for the end of all keys. */
 const NUL = "00";

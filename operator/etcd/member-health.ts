@@ -1,6 +1,6 @@
 import type { Client } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
-import type { RunningMember } from "../types/running-member.ts";
+import type { RunningMember } from "../types/cluster/running-member.ts";
 import { toEtcdResult } from "./etcd-failure.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 

@@ -3,7 +3,7 @@ import { Client, RpcError } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
 import type { HexId } from "../types/hex-id.ts";
-import type { RunningMember } from "../types/running-member.ts";
+import type { RunningMember } from "../types/cluster/running-member.ts";
 import { memberHealth } from "./member-health.ts";
 import { withPeerTls, peerRequest } from "./peer-request.ts";
 

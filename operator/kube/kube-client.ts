@@ -1,6 +1,6 @@
 import { FIELD_MANAGER } from "../types/names.ts";
 import type { ApiCall, CallLimits } from "./api-call.ts";
-import { ApiCaller, type ApiCallerOptions } from "./caller.ts";
+import { ApiCaller, type ApiCallerOptions } from "./api-caller.ts";
 import { jsonLines } from "./json-lines.ts";
 import { KubeError, isFault } from "./kube-error.ts";
 import type { KubeObject, DesiredKubeObject } from "./kube-object.ts";

@@ -1,9 +1,9 @@
-import { ETCD_BACKUP_SCHEDULE, type EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
-import { ETCD_BACKUP_STORE, type EtcdBackupStore } from "../types/etcd-backup-store.ts";
-import { ETCD_BACKUP, type EtcdBackup } from "../types/etcd-backup.ts";
-import { ETCD_CLUSTER, type EtcdCluster } from "../types/etcd-cluster.ts";
-import { ETCD_RESTORE, type EtcdRestore } from "../types/etcd-restore.ts";
-import { ETCD_USER, type EtcdUser } from "../types/etcd-user.ts";
+import { ETCD_BACKUP_SCHEDULE, type EtcdBackupSchedule } from "../types/backup/etcd-backup-schedule.ts";
+import { ETCD_BACKUP_STORE, type EtcdBackupStore } from "../types/store/etcd-backup-store.ts";
+import { ETCD_BACKUP, type EtcdBackup } from "../types/backup/etcd-backup.ts";
+import { ETCD_CLUSTER, type EtcdCluster } from "../types/cluster/etcd-cluster.ts";
+import { ETCD_RESTORE, type EtcdRestore } from "../types/restore/etcd-restore.ts";
+import { ETCD_USER, type EtcdUser } from "../types/user/etcd-user.ts";
 import { API_VERSION, type KindDefinition } from "../types/kind.ts";
 import type { KubeObject } from "./kube-object.ts";
 import { namespacedKind, type ResourceKind } from "./resource-kind.ts";

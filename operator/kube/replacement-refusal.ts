@@ -1,4 +1,4 @@
-import { quantityValue } from "../types/quantity.ts";
+import { quantityValue } from "../types/schema/quantity.ts";
 import { SHORT_CALL_LIMITS } from "./api-call.ts";
 import type { KubeClient } from "./kube-client.ts";
 import { isFault, KubeError } from "./kube-error.ts";

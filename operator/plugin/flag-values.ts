@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "commander";
-import { durationMs } from "../types/duration.ts";
+import { durationMs } from "../types/schema/duration.ts";
 
 /** Parses a flag's duration into milliseconds. */
 export function parseDuration(text: string): number {

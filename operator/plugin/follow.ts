@@ -3,9 +3,9 @@ import { isFault } from "../kube/kube-error.ts";
 import type { KubeObject } from "../kube/kube-object.ts";
 import { clusterKind } from "../kube/kvorum-kinds.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
-import type { ClusterReason } from "../types/condition-reason.ts";
+import type { ClusterReason } from "../types/cluster/condition-reason.ts";
 import { findCondition } from "../types/condition.ts";
-import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { PluginError } from "./plugin-error.ts";
 import type { Session } from "./session.ts";
 

@@ -1,8 +1,8 @@
-import { desiredVolumeSize } from "../resources/volume-size.ts";
-import type { EtcdBackup } from "../types/etcd-backup.ts";
-import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
-import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { quantityValue } from "../types/quantity.ts";
+import { desiredVolumeSize } from "../resources/storage/volume-size.ts";
+import type { EtcdBackup } from "../types/backup/etcd-backup.ts";
+import type { EtcdClusterSpec } from "../types/cluster/etcd-cluster-spec.ts";
+import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
+import { quantityValue } from "../types/schema/quantity.ts";
 
 const GIBIBYTE = 2 ** 30;
 /** The snapshot should stay below 80% of a quota that is half of the volume. */

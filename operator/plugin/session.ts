@@ -9,7 +9,7 @@ import type { KubeObject } from "../kube/kube-object.ts";
 import { clusterKind } from "../kube/kvorum-kinds.ts";
 import type { ObjectKey } from "../kube/object-key.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
-import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { memberSelector, formatLabelSelector } from "../types/names.ts";
 import { kubectlContext } from "./kubectl/kubectl-context.ts";
 import { kubectlFlags, type ConnectionFlags } from "./kubectl/kubectl-flags.ts";

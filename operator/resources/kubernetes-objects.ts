@@ -1,5 +1,5 @@
-import type { AccessPeer } from "../types/access-schema.ts";
-import type { NodeAffinity } from "../types/node-affinity-schema.ts";
+import type { AccessPeer } from "../types/cluster-spec/access-schema.ts";
+import type { NodeAffinity } from "../types/cluster-spec/node-affinity-schema.ts";
 
 /** The parts of Kubernetes' own objects that the operator writes. What it does not write it leaves to their defaults. */
 export interface OwnedObjectMeta {

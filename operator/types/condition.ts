@@ -1,4 +1,4 @@
-import type { FromSchema, Schema } from "./schema.ts";
+import type { FromSchema, Schema } from "./schema/schema.ts";
 
 const CONDITION = {
   type: "object",

@@ -1,13 +1,13 @@
-import { ETCD_BACKUP } from "./etcd-backup.ts";
-import { ETCD_BACKUP_SCHEDULE } from "./etcd-backup-schedule.ts";
-import { ETCD_BACKUP_STORE } from "./etcd-backup-store.ts";
-import { ETCD_CLUSTER } from "./etcd-cluster.ts";
-import { ETCD_RESTORE } from "./etcd-restore.ts";
-import { ETCD_USER } from "./etcd-user.ts";
+import { ETCD_BACKUP } from "./backup/etcd-backup.ts";
+import { ETCD_BACKUP_SCHEDULE } from "./backup/etcd-backup-schedule.ts";
+import { ETCD_BACKUP_STORE } from "./store/etcd-backup-store.ts";
+import { ETCD_CLUSTER } from "./cluster/etcd-cluster.ts";
+import { ETCD_RESTORE } from "./restore/etcd-restore.ts";
+import { ETCD_USER } from "./user/etcd-user.ts";
 import { GROUP, VERSION } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
-import type { Schema } from "./schema.ts";
-import { fillDefaults } from "./schema-defaults.ts";
+import type { Schema } from "./schema/schema.ts";
+import { fillDefaults } from "./schema/schema-defaults.ts";
 
 /** Every kind of the API. */
 export const KINDS: readonly KindDefinition[] = [

@@ -1,5 +1,5 @@
 import type { ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { WireResponse } from "../mvcc/wire-answer.ts";
+import { WireResponse } from "../mvcc/wire-response.ts";
 import type { Node } from "../node/node.ts";
 import type { RequestContext } from "../replica/proposals.ts";
 

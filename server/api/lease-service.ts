@@ -17,7 +17,7 @@ import {
 } from "../proto/gen/rpc_pb.js";
 import type { Implementation, StreamCall } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
-import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./lease-answers.ts";
+import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./lease-responses.ts";
 import { finalizeResponse, headerOf } from "./header.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";

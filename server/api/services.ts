@@ -17,7 +17,7 @@ import {
 } from "../proto/gen/rpc_pb.js";
 import { Election } from "../proto/gen/v3election_pb.js";
 import { Lock } from "../proto/gen/v3lock_pb.js";
-import { wireResponseEncoder } from "../mvcc/wire-answer.ts";
+import { wireResponseEncoder } from "../mvcc/wire-response.ts";
 import { decodeTxn, decodeTxnInSlices } from "../proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../proto/put-codec.ts";
 import { decodeRange } from "../proto/range-codec.ts";
@@ -37,7 +37,7 @@ import { maintenanceService } from "./admin/maintenance-service.ts";
 import { membershipService } from "./admin/membership-service.ts";
 import { encodeSnapshotResponse } from "./admin/snapshot-encoding.ts";
 import { requireLeader } from "./require-leader.ts";
-import { ServingState } from "./admin/serving.ts";
+import { ServingState } from "./admin/serving-state.ts";
 import { sharedWatchEncoder, watchEncoder } from "./watch/watch-encoding.ts";
 import { watchService } from "./watch/watch-service.ts";
 

@@ -20,7 +20,7 @@ import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
 import type { Lessor } from "../lease/lessor.ts";
-import { DeleteWireResponse } from "./delete-answer.ts";
+import { DeleteWireResponse } from "./delete-wire-response.ts";
 
 /** What operations on keys need besides the transaction. */
 export interface KvContext {

@@ -22,7 +22,7 @@ import { resolveDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
-import { buildRangeResponse } from "../mvcc/range-answer.ts";
+import { buildRangeResponse } from "../mvcc/range-wire-response.ts";
 import { planRange } from "../mvcc/range-plan.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
@@ -37,7 +37,7 @@ import { applyAuth } from "./auth-operations.ts";
 import { checkSinglePut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 import type { Operation } from "./operation.ts";
 import type { Fact, ResponseMessage } from "./outcome.ts";
-import { TxnResponseCache } from "./plain-answers.ts";
+import { TxnResponseCache } from "./txn-response-cache.ts";
 import { RangeAllowance } from "./range-allowance.ts";
 import { checkTxn, choosePath, executeTxn } from "./txn.ts";
 

@@ -14,7 +14,7 @@ import type { StoreOperation } from "../backend/store.ts";
 import { WriteBuffer, type AppliedPosition } from "../backend/write-buffer.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import { Mvcc } from "../mvcc/mvcc.ts";
-import type { MvccStats } from "../mvcc/mvcc-tallies.ts";
+import type { MvccStats } from "../mvcc/mvcc-stats.ts";
 import { WatchHub } from "../mvcc/watch-hub.ts";
 import { Lessor } from "../lease/lessor.ts";
 import { AuthStore } from "../auth/auth-store.ts";

@@ -5,14 +5,14 @@ import type { Slices } from "../base/slices.ts";
 import type { RangeRequest, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
 import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
-import { buildRangeResponse } from "../mvcc/range-answer.ts";
+import { buildRangeResponse } from "../mvcc/range-wire-response.ts";
 import { planRange, type RangeView } from "../mvcc/range-plan.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
 import { allComparesHold, type CompareSource } from "./compare.ts";
-import { responseOp, type TxnResponseCache } from "./plain-answers.ts";
+import { responseOp, type TxnResponseCache } from "./txn-response-cache.ts";
 import type { RangeAllowance } from "./range-allowance.ts";
-import { TxnWireResponse } from "./txn-answer.ts";
+import { TxnWireResponse } from "./txn-wire-response.ts";
 import { checkPut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 
 /** Which branch a txn takes, and the txns nested in that branch by their place in it. */

@@ -6,7 +6,7 @@ import { equalBytes } from "../base/bytes.ts";
 import { LargeMap } from "../base/large-map.ts";
 import { utf8Text } from "../base/utf8-text.ts";
 import { RoleSchema, UserSchema, type Role, type User } from "../proto/gen/auth_pb.js";
-import { escapeInvalidStrings } from "../proto/readable-texts.ts";
+import { escapeInvalidStrings } from "../proto/escape-invalid-strings.ts";
 import { sortNames, nameBytes, decodeName } from "./name-order.ts";
 
 /** The buckets whose rows these are. */

@@ -1,5 +1,5 @@
 import { must } from "./assert.ts";
-import { SortedArrayMap } from "./ordered-texts.ts";
+import { SortedArrayMap } from "./sorted-array-map.ts";
 
 /** Entries of one part. V8 moves all of a map's when it grows, this many in some 10 ms, and takes no more than 2^24. */
 const SHARD_ENTRIES = 2 ** 18;

@@ -1,5 +1,5 @@
-import { DataFolderError } from "../volume/data-folder.ts";
-import { RestoreError } from "../volume/restore-snapshot.ts";
+import { DataFolderError } from "../data-dir/data-folder.ts";
+import { RestoreError } from "../data-dir/restore/restore-snapshot.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { SnapshotError } from "../snapshot/snapshot-error.ts";
 import { WalError } from "../wal/wal-error.ts";

@@ -1,7 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { CommandError, explainError, ExitCode } from "./command-error.ts";
-import { validateUtf8Arguments } from "./raw-arguments.ts";
-import { outputFailure } from "./standard-output.ts";
+import { validateUtf8Arguments } from "./io/raw-arguments.ts";
+import { outputFailure } from "./io/standard-output.ts";
 
 /**
  * How our tools meet the command line: errors are one line "Error: …" on standard error with etcd's exit codes, help

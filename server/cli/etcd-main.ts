@@ -1,6 +1,6 @@
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
-import { rawArguments, validateUtf8Arguments } from "./raw-arguments.ts";
+import { rawArguments, validateUtf8Arguments } from "./io/raw-arguments.ts";
 
 void main(process.argv.slice(2));
 
@@ -12,11 +12,11 @@ async function main(args: readonly string[]): Promise<void> {
     process.stderr.write(`Error: ${problem}\n`);
     process.exitCode = 2;
   } else if (command === "gateway") {
-    const { gatewayMain } = await import("./gateway-command.ts");
+    const { gatewayMain } = await import("./proxy/gateway-command.ts");
     tuneCollector();
     await gatewayMain(rest);
   } else if (command === "grpc-proxy") {
-    const { grpcProxyMain } = await import("./grpc-proxy-command.ts");
+    const { grpcProxyMain } = await import("./proxy/grpc-proxy-command.ts");
     tuneCollector();
     await grpcProxyMain(rest);
   } else {

@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
-import { decodeYaml } from "../config/go-yaml.ts";
-import { helpText, USAGE } from "../config/help.ts";
+import { decodeYaml } from "../config/sources/go-yaml.ts";
+import { helpText, USAGE } from "../config/flags/help.ts";
 import { loadConfig } from "../config/load-config.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { standardStream } from "../observability/standard-stream.ts";
 import type { Logger } from "../ports/logger.ts";
 import { CommandError } from "./command-error.ts";
-import { createMemberLogger } from "./member-log.ts";
+import { createMemberLogger } from "./io/member-logger.ts";
 import { serve } from "../main/serve.ts";
 
 /** The `etcd` command: etcd's flags, etcd's exit codes. */

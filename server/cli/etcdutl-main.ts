@@ -1,6 +1,6 @@
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
-import { etcdutlMain } from "./etcdutl.ts";
+import { etcdutlMain } from "./etcdutl/etcdutl.ts";
 
 useNativeCrc32c();
 tuneCollector();

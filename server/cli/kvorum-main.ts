@@ -1,6 +1,6 @@
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
-import { exitWithParent } from "./dev/end-with-parent.ts";
+import { exitWithParent } from "./dev/exit-with-parent.ts";
 
 void main();
 

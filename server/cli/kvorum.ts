@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
-import { dataFolder } from "../volume/data-folder.ts";
+import { dataFolder } from "../data-dir/data-folder.ts";
 import { walExists } from "../wal/wal.ts";
 import { addClientCommands, CLIENT_COMMANDS } from "./client/client-commands.ts";
 import { withSwitchValues } from "./client/connection-flags.ts";
@@ -10,8 +10,8 @@ import { onlyArgument, requireUtf8, runTool, subcommand, toolCommand } from "./c
 import { startDemo } from "./demo-command.ts";
 import { addDevCommand } from "./dev/dev-command.ts";
 import { addMemberCommand } from "./member.ts";
-import { dumpLog, type DumpFormat } from "./dump-log.ts";
-import { rawArguments } from "./raw-arguments.ts";
+import { dumpLog, type DumpFormat } from "./wal/dump-log.ts";
+import { rawArguments } from "./io/raw-arguments.ts";
 
 /** The subcommands of `kvorum`, apart from `etcd` and `etcdutl`, which `kvorum-main.ts` starts. */
 export async function kvorumMain(args: readonly string[]): Promise<void> {

@@ -2,9 +2,9 @@ import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import type { Config } from "../config/config.ts";
 import { loadConfig } from "../config/load-config.ts";
-import { parseArguments } from "../config/parse-arguments.ts";
+import { parseArguments } from "../config/sources/parse-arguments.ts";
 import type { ConfigWarning } from "../config/refusal.ts";
-import type { NetworkUrl } from "../config/server-url.ts";
+import type { NetworkUrl } from "../config/values/server-url.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { CommandError } from "./command-error.ts";
 

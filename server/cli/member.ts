@@ -2,13 +2,13 @@ import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
-import type { ServerUrl } from "../config/server-url.ts";
+import type { ServerUrl } from "../config/values/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
-import type { PermitRecipient } from "../volume/permit-refusal.ts";
+import type { PermitRecipient } from "../data-dir/permits/validate-permit.ts";
 import type { Logger } from "../ports/logger.ts";
-import { createServiceAuth } from "../main/auth-parts.ts";
+import { createServiceAuth } from "../main/create-service-auth.ts";
 import { ClientHttp } from "../main/listeners/client-http.ts";
 import { ClientPort } from "../main/listeners/client-port.ts";
 import { CommandError } from "./command-error.ts";
@@ -25,14 +25,14 @@ import {
   type PodSettings,
   type TlsMode,
 } from "./member-flags.ts";
-import { createMemberLogger } from "./member-log.ts";
+import { createMemberLogger } from "./io/member-logger.ts";
 import { memberHttpSources } from "../main/pod/member-probes.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { identityResponse } from "../main/pod/phase.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import { setUpTls } from "../main/listeners/tls.ts";
-import { createTracer } from "../main/tracer-of.ts";
+import { createTracer } from "../main/create-tracer.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 
 interface MemberFlags {

@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { shellQuote } from "./shell-word.ts";
+import { shellQuote } from "./io/shell-quote.ts";
 
 /** Whether this code runs from its sources. The build puts it into dist/lib/server. */
 export const isRunFromSource = import.meta.url.endsWith(".ts");

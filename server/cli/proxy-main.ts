@@ -1,4 +1,4 @@
-import { parseProxyArguments, type FlagValues, type ProxyCommand } from "./proxy-arguments.ts";
+import { parseProxyArguments, type FlagValues, type ProxyCommand } from "./proxy/proxy-arguments.ts";
 
 /** An outcome that a command says in one line before it ends with exit code 1; etcd tells some of them to standard output. */
 export class ProxyStartupError extends Error {

@@ -18,7 +18,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 import type { ClientTls, ClientTlsFiles } from "./client-tls.ts";
 import { Endpoints, type Keepalive } from "./endpoints.ts";
 import { Login, type UserLogin } from "./login.ts";
-import { isTokenRejection } from "./passing-failure.ts";
+import { isTokenRejection } from "./transient-failure.ts";
 
 /** What a call fails with: whoever imports the client knows its failures, too. */
 export { Code, RpcError } from "../rpc/status.ts";

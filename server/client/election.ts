@@ -11,8 +11,8 @@ import type {
 import { RpcError } from "../rpc/status.ts";
 import type { CallOptions, ResponseStream } from "./calls.ts";
 import type { KeptLease, LeaseClient } from "./kept-lease.ts";
-import { acquireWithLease, type TurnOptions } from "./leased-turn.ts";
-import { resumingStream } from "./resumed.ts";
+import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";
+import { resumingStream } from "./resuming-stream.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
 /** What elections need of a client. */

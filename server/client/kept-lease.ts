@@ -9,7 +9,7 @@ import type {
 import { Code, RpcError } from "../rpc/status.ts";
 import { Backoff } from "./backoff.ts";
 import type { CallOptions, DuplexStream } from "./calls.ts";
-import { isTransientFailure } from "./passing-failure.ts";
+import { isTransientFailure } from "./transient-failure.ts";
 import { renewalPeriodMs } from "./renewal-period.ts";
 import { realTiming, type Timing } from "./timing.ts";
 

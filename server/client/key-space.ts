@@ -4,7 +4,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 import type { Client } from "./client.ts";
 import { CompactedError } from "./compacted-error.ts";
 import { Entry } from "./entry.ts";
-import { prefixEnd } from "./key-range-end.ts";
+import { prefixEnd } from "./prefix-end.ts";
 import { toCompare, toRequestOp, valueBytes, type KeyEncoder, type Transaction } from "./transaction.ts";
 import { watchChanges } from "./watch-changes.ts";
 

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { LockRequestSchema, LockResponse } from "../proto/gen/v3lock_pb.js";
 import type { CallOptions } from "./calls.ts";
 import type { LeaseClient } from "./kept-lease.ts";
-import { acquireWithLease, type TurnOptions } from "./leased-turn.ts";
+import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
 /** What a lock needs of a client. */

@@ -1,5 +1,5 @@
 import { RpcError } from "../rpc/status.ts";
-import { isTokenRejection } from "./passing-failure.ts";
+import { isTokenRejection } from "./transient-failure.ts";
 
 /** Who calls: what `etcdctl --user name:password` gives. */
 export interface UserLogin {

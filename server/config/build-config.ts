@@ -1,24 +1,24 @@
-import { isValidBcryptCost, parseAuthToken } from "./auth-token.ts";
-import type { AuthTokenConfig } from "./auth-token.ts";
-import { parseAutoCompaction } from "./auto-compaction.ts";
-import type { AutoCompaction } from "./auto-compaction.ts";
-import { openSslCipher } from "./cipher-suites.ts";
+import { isValidBcryptCost, parseAuthToken } from "./features/auth-token.ts";
+import type { AuthTokenConfig } from "./features/auth-token.ts";
+import { parseAutoCompaction } from "./features/auto-compaction.ts";
+import type { AutoCompaction } from "./features/auto-compaction.ts";
+import { openSslCipher } from "./values/cipher-suites.ts";
 import type { Config, TlsConfig } from "./config.ts";
-import { clusterToken, buildDiscoveryConfig } from "./discovery.ts";
-import { parseInitialCluster } from "./initial-cluster.ts";
-import type { InitialMember } from "./initial-cluster.ts";
-import { parseLogLevel, resolveLogOutputs, parseLogRotation } from "./log-settings.ts";
-import type { LogFormat, LogRotation } from "./log-settings.ts";
-import { getOption } from "./options.ts";
-import type { OptionName } from "./options.ts";
+import { clusterToken, buildDiscoveryConfig } from "./cluster/discovery.ts";
+import { parseInitialCluster } from "./cluster/initial-cluster.ts";
+import type { InitialMember } from "./cluster/initial-cluster.ts";
+import { parseLogLevel, resolveLogOutputs, parseLogRotation } from "./features/log-settings.ts";
+import type { LogFormat, LogRotation } from "./features/log-settings.ts";
+import { getOption } from "./flags/options.ts";
+import type { OptionName } from "./flags/options.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
-import { parseServerUrls } from "./server-url.ts";
-import type { ServerUrl } from "./server-url.ts";
-import { filterGatesForRelease } from "./release-flags.ts";
+import { parseServerUrls } from "./values/server-url.ts";
+import type { ServerUrl } from "./values/server-url.ts";
+import { filterGatesForRelease } from "./flags/release-flags.ts";
 import type { Settings } from "./settings.ts";
-import { tlsVersion } from "./tls-version.ts";
-import { buildTracingConfig } from "./tracing.ts";
+import { tlsVersion } from "./values/tls-version.ts";
+import { buildTracingConfig } from "./features/tracing.ts";
 
 /** Builds the configuration from validated settings. It can still reject a value that has its own inner syntax. */
 export function buildConfig(settings: Settings, defaultHost: string | undefined): Parsed<Config> {

@@ -1,12 +1,12 @@
 import type { Compatibility } from "../base/compatibility.ts";
-import type { AuthTokenConfig } from "./auth-token.ts";
-import type { AutoCompaction } from "./auto-compaction.ts";
-import type { Discovery } from "./discovery.ts";
-import type { FeatureGates } from "./feature-gates.ts";
-import type { InitialMember } from "./initial-cluster.ts";
-import type { LogFormat, LogLevel, LogRotation } from "./log-settings.ts";
-import type { ServerUrl } from "./server-url.ts";
-import type { TlsVersion } from "./tls-version.ts";
+import type { AuthTokenConfig } from "./features/auth-token.ts";
+import type { AutoCompaction } from "./features/auto-compaction.ts";
+import type { Discovery } from "./cluster/discovery.ts";
+import type { FeatureGates } from "./flags/feature-gates.ts";
+import type { InitialMember } from "./cluster/initial-cluster.ts";
+import type { LogFormat, LogLevel, LogRotation } from "./features/log-settings.ts";
+import type { ServerUrl } from "./values/server-url.ts";
+import type { TlsVersion } from "./values/tls-version.ts";
 
 /** TLS on one side of the server: towards the clients, or towards the other members. */
 export interface TlsConfig {

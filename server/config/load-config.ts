@@ -1,20 +1,20 @@
 import { compatibilityNamed } from "../base/compatibility.ts";
 import { messageOf } from "../base/message-of.ts";
 import { buildConfig } from "./build-config.ts";
-import { readConfigFile } from "./config-file.ts";
+import { readConfigFile } from "./sources/config-file.ts";
 import type { Config } from "./config.ts";
-import { addEnvironment, flagVariableName } from "./environment.ts";
-import type { Environment } from "./environment.ts";
-import type { RawSettings } from "./given.ts";
-import { ignoredSettingWarnings } from "./ignored-warnings.ts";
-import { refuseMovedDataDir } from "./moved-data-dir.ts";
-import { parseArguments } from "./parse-arguments.ts";
+import { addEnvironment, flagVariableName } from "./sources/environment.ts";
+import type { Environment } from "./sources/environment.ts";
+import type { RawSettings } from "./sources/raw-settings.ts";
+import { ignoredSettingWarnings } from "./validation/ignored-setting-warnings.ts";
+import { refuseMovedDataDir } from "./validation/moved-data-dir.ts";
+import { parseArguments } from "./sources/parse-arguments.ts";
 import { refusal } from "./refusal.ts";
 import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
-import { filterFlagsForRelease } from "./release-flags.ts";
+import { filterFlagsForRelease } from "./flags/release-flags.ts";
 import { resolveSettings } from "./settings.ts";
-import { settingWarnings } from "./setting-warnings.ts";
-import { validateSettings } from "./validate-settings.ts";
+import { settingWarnings } from "./validation/setting-warnings.ts";
+import { validateSettings } from "./validation/validate-settings.ts";
 
 /** What a start is told from outside. */
 export interface ConfigSources {

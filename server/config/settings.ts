@@ -1,15 +1,15 @@
 import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
-import { ALIASES, aliasDeprecationMessage, aliasReplacement } from "./aliases.ts";
-import { parseFeatureGates } from "./feature-gates.ts";
-import type { FeatureGate } from "./feature-gates.ts";
-import { parseOptionValue } from "./option-value.ts";
-import type { ValueOfKind } from "./option-value.ts";
-import { OPTIONS, getOption } from "./options.ts";
-import type { OptionName } from "./options.ts";
+import { ALIASES, aliasDeprecationMessage, aliasReplacement } from "./flags/aliases.ts";
+import { parseFeatureGates } from "./flags/feature-gates.ts";
+import type { FeatureGate } from "./flags/feature-gates.ts";
+import { parseOptionValue } from "./flags/option-value.ts";
+import type { ValueOfKind } from "./flags/option-value.ts";
+import { OPTIONS, getOption } from "./flags/options.ts";
+import type { OptionName } from "./flags/options.ts";
 import { refusal, warning } from "./refusal.ts";
 import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
-import type { RawSettings } from "./given.ts";
+import type { RawSettings } from "./sources/raw-settings.ts";
 
 /** The value that the option of this name has, by the kind that its row states. */
 export type SettingValue<Name extends OptionName> = ValueOfKind[Extract<

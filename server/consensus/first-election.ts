@@ -1,7 +1,7 @@
 import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
 import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import type { OlderCopyGuard } from "./rollback-guard.ts";
+import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 
 /** How many ticks the first member of a new cluster hurries its election. */
 const FAST_BOOTSTRAP_TICKS = 20;

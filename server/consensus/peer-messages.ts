@@ -7,13 +7,13 @@ import type { PeerHandlers } from "../ports/peer-handlers.ts";
 import { MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import type { RawNode, StepResult } from "../raft/raw-node.ts";
 import type { CatchUpWindow } from "./catch-up-window.ts";
-import type { ElectionHold } from "./election-hold.ts";
+import type { ElectionHold } from "./safeguards/election-hold.ts";
 import type { PauseDetector } from "./pause-detector.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import type { KnownMembers } from "./known-members.ts";
-import type { IncompatiblePeers } from "./other-data.ts";
-import type { RemovalReports } from "./removal-claims.ts";
-import type { OlderCopyGuard } from "./rollback-guard.ts";
+import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
+import type { RemovalReports } from "./safeguards/removal-reports.ts";
+import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 
 /** How often, and how many times, it is looked whether this member has the vote that an order to lead needs. */
 const VOTER_POLL_MS = 10;

@@ -10,8 +10,8 @@ import type { RawNode } from "../raft/raw-node.ts";
 import type { Ready } from "../raft/ready.ts";
 import type { Wal } from "../wal/wal.ts";
 import { DeferredCommit } from "./deferred-commit.ts";
-import type { HeartbeatMonitor } from "./heartbeat-pace.ts";
-import { mergeMessages } from "./joined-messages.ts";
+import type { HeartbeatMonitor } from "./heartbeat-monitor.ts";
+import { mergeMessages } from "./merge-messages.ts";
 import type { StuckDisk } from "./stuck-disk.ts";
 
 /** The most batches of proposals that are submitted in one event-loop iteration. */

@@ -1,4 +1,4 @@
-import { BootstrapError } from "../volume/bootstrap.ts";
+import { BootstrapError } from "../data-dir/bootstrap/bootstrap.ts";
 
 /** What to do about most of them. */
 const NEW_TOKEN_ADVICE = "do not reuse a discovery token; register the cluster size under a new token";

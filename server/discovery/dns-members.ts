@@ -1,4 +1,4 @@
-import type { ServerUrl } from "../config/server-url.ts";
+import type { ServerUrl } from "../config/values/server-url.ts";
 import type { Logger } from "../ports/logger.ts";
 
 /** What is asked of the domain name system. */

@@ -1,4 +1,4 @@
-import { BootstrapError } from "../volume/bootstrap.ts";
+import { BootstrapError } from "../data-dir/bootstrap/bootstrap.ts";
 import { pause } from "../ports/pause.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";

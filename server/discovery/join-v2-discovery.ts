@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { messageOf } from "../base/message-of.ts";
-import { parseInitialCluster } from "../config/initial-cluster.ts";
+import { parseInitialCluster } from "../config/cluster/initial-cluster.ts";
 import { pause } from "../ports/pause.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";

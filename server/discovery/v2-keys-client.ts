@@ -2,7 +2,7 @@ import { request as httpRequest, Agent as HttpAgent } from "node:http";
 import type { AgentOptions, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { request as httpsRequest, Agent as HttpsAgent } from "node:https";
 import { messageOf } from "../base/message-of.ts";
-import { trustSystemCAs } from "../host/x509/system-authorities.ts";
+import { trustSystemCAs } from "../host/x509/system-cas.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
 import {
   NoV2KeysError,

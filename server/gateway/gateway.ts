@@ -2,13 +2,13 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { CallAccount } from "../memory/call-account.ts";
-import { estimateHeaderBytes } from "../rpc/head-bytes.ts";
+import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { GatewayCall } from "./gateway-call.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { callStream, callUnary, errorLine, type JsonCallOptions, type JsonExchange } from "./json-exchange.ts";
-import { splitJsonStream } from "./json-texts.ts";
+import { splitJsonStream } from "./split-json-stream.ts";
 import { httpStatusOf, statusJson } from "./status-json.ts";
 import { acceptWebSocket, webSocketCallHeaders, type WebSocketConnection } from "./websocket.ts";
 

@@ -1,5 +1,5 @@
 import { messageOf } from "../base/message-of.ts";
-import { scanMessage } from "../proto/message-walk.ts";
+import { scanMessage } from "../proto/message-scan.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { Code, RpcError } from "../rpc/status.ts";

@@ -9,7 +9,7 @@ import { statusOf } from "../rpc/fault-status.ts";
 import { INTERNAL_ERROR_STATUS, Code, RpcError, type Status } from "../rpc/status.ts";
 import type { GatewayCall } from "./gateway-call.ts";
 import { nextIteration } from "../ports/pause.ts";
-import { ResponseLines } from "./answer-lines.ts";
+import { ResponseLines } from "./response-lines.ts";
 import { decodeRequest, encodedResponseToJson } from "./json-codec.ts";
 import { statusJson } from "./status-json.ts";
 

@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import { isBorrowedBuffer } from "../base/lent-buffer.ts";
+import { isBorrowedBuffer } from "../base/buffer-pool.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Heap } from "../base/heap.ts";

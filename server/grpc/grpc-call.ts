@@ -1,5 +1,5 @@
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import { isBorrowedBuffer } from "../base/lent-buffer.ts";
+import { isBorrowedBuffer } from "../base/buffer-pool.ts";
 import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";

@@ -2,9 +2,9 @@ import { createServer, type RequestListener, type Server as HttpServer } from "n
 import type { Socket } from "node:net";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
-import { estimateHeaderBytes } from "../rpc/head-bytes.ts";
+import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
-import { serializeRequests, type SerialRequestHandler } from "./one-at-a-time.ts";
+import { serializeRequests, type SerialRequestHandler } from "./serialize-requests.ts";
 import { paceInput } from "./paced-input.ts";
 import { guardRequests, type HttpResponder } from "./guarded-requests.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";

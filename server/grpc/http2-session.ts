@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { plainBytes } from "../base/bytes.ts";
-import { releaseBuffer } from "../base/lent-buffer.ts";
+import { releaseBuffer } from "../base/buffer-pool.ts";
 import { Connection, type ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
 import type { Streams } from "../http2/streams.ts";

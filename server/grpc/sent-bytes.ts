@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { underlyingSocket } from "./socket-beneath.ts";
+import { underlyingSocket } from "./underlying-socket.ts";
 
 interface WithHandle {
   readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;

@@ -5,12 +5,12 @@ import { guardSocket, formatRemoteAddress } from "../ports/guard-socket.ts";
 import { HANDSHAKES, SHORT_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { eventLoop } from "../timers/event-loop.ts";
-import type { ConnectionLimiter } from "./connection-share.ts";
+import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { peekFirstBytes, TLS_CLOSED_MESSAGE } from "./first-bytes.ts";
 import { bindIfIpv4, type ListenTarget } from "./listen-target.ts";
 import { TLS_BYTES } from "../memory/limits.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
-import { underlyingSocket } from "./socket-beneath.ts";
+import { underlyingSocket } from "./underlying-socket.ts";
 
 const BACKLOG = 4096;
 const HTTP2_PREFACE_START = "PRI";

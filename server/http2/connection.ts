@@ -2,7 +2,7 @@ import { viewOrCopy } from "../base/slab.ts";
 import { equalBytes } from "../base/bytes.ts";
 import { readSettings, Setting, settingsPayload } from "./client-settings.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
-import { FrameRateLimiter } from "./frame-allowance.ts";
+import { FrameRateLimiter } from "./frame-rate-limiter.ts";
 import { FrameReader } from "./frame-reader.ts";
 import {
   MAX_FRAME_BYTES,
@@ -18,7 +18,7 @@ import { HeaderBlock } from "./header-block.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
 import { Keepalive } from "./keepalive.ts";
 import { Output } from "./output.ts";
-import { PingEnforcer } from "./ping-judge.ts";
+import { PingEnforcer } from "./ping-enforcer.ts";
 import type { RequestEvents } from "./request-events.ts";
 import type { RequestHeaders } from "./request-headers.ts";
 import type { Stream } from "./stream.ts";

@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { isBorrowedBuffer } from "../base/lent-buffer.ts";
+import { isBorrowedBuffer } from "../base/buffer-pool.ts";
 import { DEFAULT_WINDOW_BYTES, Flag, FrameType, MAX_FRAME_BYTES } from "./frame.ts";
 import type { HeaderEncoder } from "./header-encoder.ts";
 import type { HeaderField } from "./header-field.ts";

@@ -11,7 +11,7 @@ import { keyUnits, Pace } from "../base/pace.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { LeasePermissionCache } from "./key-verdicts.ts";
+import { LeasePermissionCache } from "./lease-permission-cache.ts";
 import { LeaseMemory } from "./lease-memory.ts";
 import { decodeLease, encodeLease, leaseKey } from "./lease-record.ts";
 import type { LeaseRecord } from "./lease-record.ts";

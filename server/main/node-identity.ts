@@ -1,6 +1,6 @@
 import type { NodeIdentity } from "../api/telemetry/identity-metrics.ts";
 import type { Config } from "../config/config.ts";
-import { FEATURE_GATE_NAMES, FEATURE_GATES, STAGE_GATES } from "../config/feature-gates.ts";
+import { FEATURE_GATE_NAMES, FEATURE_GATES, STAGE_GATES } from "../config/flags/feature-gates.ts";
 
 /** What the metrics tell of this process: what it runs on, and which features are on. */
 export function nodeIdentity({ featureGates, compatibility }: Config): NodeIdentity {

@@ -7,8 +7,8 @@ import { notifyReady } from "../host/notify-ready.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
-import { rejectForeignData } from "../volume/data-survey.ts";
-import { createServiceAuth } from "./auth-parts.ts";
+import { rejectForeignData } from "../data-dir/safeguards/inspect-data.ts";
+import { createServiceAuth } from "./create-service-auth.ts";
 import { ClientHttp } from "./listeners/client-http.ts";
 import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
 import { PeerServer } from "./listeners/peer-server.ts";
@@ -18,7 +18,7 @@ import { nodeIdentity } from "./node-identity.ts";
 import { startFields } from "./start-fields.ts";
 import { resolveDataFolder, startMember } from "./start-member.ts";
 import { setUpTls } from "./listeners/tls.ts";
-import { createTracer } from "./tracer-of.ts";
+import { createTracer } from "./create-tracer.ts";
 import { onShutdownSignal } from "./signals.ts";
 
 /** Running calls may take this long to end after a signal: etcd's request timeout. */

@@ -1,6 +1,6 @@
 import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
-import { memberLocalAddress } from "../config/member-local-address.ts";
+import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
 import type { LogFields } from "../ports/logger.ts";
 
 /** What the first line of a member's log says, under the names of the etcd that it stands in for. */

@@ -13,7 +13,7 @@ import type { KeyVersion } from "./key-version.ts";
 import type { KeyLeases } from "./key-leases.ts";
 import { MvccLoader } from "./mvcc-loader.ts";
 import type { LoadedMvcc } from "./mvcc-loader.ts";
-import { MvccStats } from "./mvcc-tallies.ts";
+import { MvccStats } from "./mvcc-stats.ts";
 import type { RecordCache } from "./fetching.ts";
 import type { RangeView } from "./range-plan.ts";
 import { encodeRevision, rowKey } from "../backend/revision.ts";

@@ -3,7 +3,7 @@ import type { RangeRequest } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds } from "../proto/revision-bounds.ts";
 import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
 import type { RecordCache } from "./fetching.ts";
-import { RangeWireResponse } from "./range-answer.ts";
+import { RangeWireResponse } from "./range-wire-response.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 

@@ -9,7 +9,7 @@ import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTar
 import type { RangeRequest, ResponseHeader } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds, isWithinRevisionBounds } from "../proto/revision-bounds.ts";
 import type { Fetching } from "./fetching.ts";
-import { VersionCollector } from "./found-versions.ts";
+import { VersionCollector } from "./version-collector.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";

@@ -1,8 +1,8 @@
 import type { Slices } from "../base/slices.ts";
 import type { RangeStreamResponse } from "../proto/gen/rpc_pb.js";
 import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
-import type { RangeWireResponse } from "./range-answer.ts";
-import { WireResponse } from "./wire-answer.ts";
+import type { RangeWireResponse } from "./range-wire-response.ts";
+import { WireResponse } from "./wire-response.ts";
 
 const RANGE_RESPONSE_TAG = 0x0a;
 

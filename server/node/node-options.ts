@@ -2,7 +2,7 @@ import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
 import type { Store } from "../backend/store.ts";
-import type { LogStats } from "../consensus/log-tallies.ts";
+import type { LogStats } from "../consensus/log-stats.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
 import type { Log, LogClient, LogStart } from "../ports/log.ts";
@@ -10,11 +10,11 @@ import type { FlushLimits } from "../replica/store/flush-limits.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
-import type { FindEarlyPeers, InitialCluster, MemberIdentity } from "../volume/bootstrap.ts";
-import type { DataFolder } from "../volume/data-folder.ts";
-import type { NodeStats } from "../replica/node-tallies.ts";
-import type { SameUrls } from "../volume/same-urls.ts";
-import type { Recovered } from "../volume/recovered.ts";
+import type { FindEarlyPeers, InitialCluster, MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
+import type { DataFolder } from "../data-dir/data-folder.ts";
+import type { NodeStats } from "../replica/node-stats.ts";
+import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
+import type { Recovered } from "../data-dir/recovered.ts";
 import type { BacklogSpace } from "../consensus/log-backlog.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */

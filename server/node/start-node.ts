@@ -4,9 +4,9 @@ import type { Node } from "./node.ts";
 import { DEFAULT_QUOTA_BYTES, type NodeConfig, type NodeDependencies } from "./node-options.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { NodeRuntime } from "./node-runtime.ts";
-import { NodeStats } from "../replica/node-tallies.ts";
-import { recover } from "../volume/recover.ts";
-import type { Recovered } from "../volume/recovered.ts";
+import { NodeStats } from "../replica/node-stats.ts";
+import { recover } from "../data-dir/recover.ts";
+import type { Recovered } from "../data-dir/recovered.ts";
 
 /** Starts a member: recovers it and joins its peers. It takes part from then on, but may not know a leader yet. */
 export async function startNode(config: NodeConfig, dependencies: NodeDependencies): Promise<Node> {

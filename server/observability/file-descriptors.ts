@@ -1,5 +1,5 @@
 import type { Registry } from "prom-client";
-import { registerCallbackMetric } from "./reading.ts";
+import { registerCallbackMetric } from "./callback-metric.ts";
 
 const METRICS = [
   ["os_fd_used", "The number of used file descriptors.", "process_open_fds"],

@@ -1,8 +1,8 @@
 import { availableParallelism } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Registry } from "prom-client";
-import { collectGcPauses } from "./garbage-pauses.ts";
-import { registerCallbackMetric } from "./reading.ts";
+import { collectGcPauses } from "./gc-pauses.ts";
+import { registerCallbackMetric } from "./callback-metric.ts";
 
 /** What is asked of Node at each scrape. */
 interface RuntimeStats {

@@ -4,7 +4,7 @@ import type { Metrics } from "../ports/metrics.ts";
 import { collectFileDescriptors } from "./file-descriptors.ts";
 import { collectGoMetrics } from "./go-metrics.ts";
 import { collectProcessMetrics } from "./process-metrics.ts";
-import { histogramSamples, registerCallbackMetric, toSamples } from "./reading.ts";
+import { histogramSamples, registerCallbackMetric, toSamples } from "./callback-metric.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
 import { sharedWork } from "./shared-work.ts";
 

@@ -1,5 +1,5 @@
 import type { Registry } from "prom-client";
-import { registerCallbackMetric } from "./reading.ts";
+import { registerCallbackMetric } from "./callback-metric.ts";
 
 /** Counts scrapes as Go's handler of metrics does. */
 export class ScrapeCounts {

@@ -1,5 +1,5 @@
 import { fromBinary, type BinaryReadOptions, type DescMessage, type MessageShape } from "@bufbuild/protobuf";
-import { scanMessage } from "./message-walk.ts";
+import { scanMessage } from "./message-scan.ts";
 
 /** A field number that no message with a union uses, and whose tag needs only the first byte that any tag has. */
 export const UNUSED_FIELD = 15;

@@ -1,8 +1,8 @@
 import { Slab } from "../base/slab.ts";
 import type { InternalRaftRequest } from "./gen/raft_internal_pb.js";
 import type { PutRequest, TxnRequest } from "./gen/rpc_pb.js";
-import { cacheDecodedRequest, takeCachedRequest, cachedWireBytes } from "./other-form.ts";
-import { tryFastDecode } from "./plainly.ts";
+import { cacheDecodedRequest, takeCachedRequest, cachedWireBytes } from "./wire-cache.ts";
+import { tryFastDecode } from "./try-fast-decode.ts";
 import { putSize, readPut, writePut } from "./put-codec.ts";
 import { canFastEncodeTxn, readTxn, txnSize, writeTxn } from "./txn-codec.ts";
 import { lengthDelimitedSize, numberFieldSize, WireWriter, type WireReader } from "./wire.ts";

@@ -9,9 +9,9 @@ import {
 import { TxnRequestSchema, type TxnRequest } from "./gen/rpc_pb.js";
 import { decodeRequest } from "./decode-request.ts";
 import { tryFastDecodeEntry } from "./entry-codec.ts";
-import { cacheWireBytes } from "./other-form.ts";
-import { tryFastDecode } from "./plainly.ts";
-import { escapeInvalidStrings } from "./readable-texts.ts";
+import { cacheWireBytes } from "./wire-cache.ts";
+import { tryFastDecode } from "./try-fast-decode.ts";
+import { escapeInvalidStrings } from "./escape-invalid-strings.ts";
 import { readTxn, readTxnInSlices } from "./txn-codec.ts";
 import { WireError } from "./wire-error.ts";
 import { WireReader } from "./wire.ts";

@@ -2,7 +2,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import { decodeRequest } from "./decode-request.ts";
 import { PutRequestSchema, PutResponseSchema, type PutRequest, type PutResponse } from "./gen/rpc_pb.js";
 import { headerFieldSize, writeHeaderField } from "./header-codec.ts";
-import { tryFastDecode } from "./plainly.ts";
+import { tryFastDecode } from "./try-fast-decode.ts";
 import { bytesFieldSize, numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
 
 /*

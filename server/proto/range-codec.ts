@@ -1,6 +1,6 @@
 import { decodeRequest } from "./decode-request.ts";
 import { RangeRequestSchema, type RangeRequest } from "./gen/rpc_pb.js";
-import { tryFastDecode } from "./plainly.ts";
+import { tryFastDecode } from "./try-fast-decode.ts";
 import { bytesFieldSize, enumFieldSize, numberFieldSize, type WireReader, type WireWriter } from "./wire.ts";
 
 const TAG = {

@@ -2,7 +2,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import type { Event, KeyValue } from "./gen/kv_pb.js";
 import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "./gen/rpc_pb.js";
 import { encodeHeader } from "./header-codec.ts";
-import type { SharedEncoding } from "./sharing-form.ts";
+import type { SharedEncoding } from "./shared-encoding.ts";
 import { bytesFieldSize, enumFieldSize, lengthDelimitedSize, numberFieldSize, WireWriter } from "./wire.ts";
 
 const TAG = {

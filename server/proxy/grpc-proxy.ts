@@ -5,22 +5,22 @@ import type { Metrics } from "../ports/metrics.ts";
 import { Cluster, KV, Lease, RangeRequestSchema, Watch } from "../proto/gen/rpc_pb.js";
 import { bindService, type BoundMethod } from "../rpc/service.ts";
 import { pause } from "../timers/pause.ts";
-import { clusterProxy } from "./cluster-proxy.ts";
-import { forwardedServices } from "./forwarded-services.ts";
-import { KeyNamespace } from "./key-namespace.ts";
-import { kvProxy } from "./kv-proxy.ts";
-import { LeaderWatch } from "./leader-watch.ts";
-import { leaseProxy } from "./lease-proxy.ts";
-import { leasingKv, type LeasingKv } from "./leasing-kv.ts";
-import { registerProxyMetrics } from "./proxy-metrics.ts";
-import { ProxyRegistry, type RegisteredProxy } from "./proxy-registry.ts";
-import { RevisionOrder } from "./revision-order.ts";
-import { sessionLeases, type SessionLeases } from "./session-leases.ts";
-import { NO_ORIGIN, type Upstream } from "./upstream.ts";
-import { upstreamKv, type UpstreamKv } from "./upstream-kv.ts";
-import { upstreamWatches } from "./upstream-watch.ts";
-import { watchProxy } from "./watch-proxy.ts";
-import { WatchRanges } from "./watch-ranges.ts";
+import { clusterProxy } from "./services/cluster-proxy.ts";
+import { forwardedServices } from "./services/forwarded-services.ts";
+import { KeyNamespace } from "./keys/key-namespace.ts";
+import { kvProxy } from "./services/kv-proxy.ts";
+import { LeaderWatch } from "./upstream/leader-watch.ts";
+import { leaseProxy } from "./services/lease-proxy.ts";
+import { leasingKv, type LeasingKv } from "./leasing/leasing-kv.ts";
+import { registerProxyMetrics } from "./monitoring/proxy-metrics.ts";
+import { ProxyRegistry, type RegisteredProxy } from "./services/proxy-registry.ts";
+import { RevisionOrder } from "./upstream/revision-order.ts";
+import { sessionLeases, type SessionLeases } from "./upstream/session-leases.ts";
+import { NO_ORIGIN, type Upstream } from "./upstream/upstream.ts";
+import { upstreamKv, type UpstreamKv } from "./upstream/upstream-kv.ts";
+import { upstreamWatches } from "./upstream/upstream-watch.ts";
+import { watchProxy } from "./watch/watch-proxy.ts";
+import { WatchRanges } from "./watch/watch-ranges.ts";
 
 /** What a proxy is made of. */
 export interface GrpcProxyOptions {

@@ -6,7 +6,7 @@ import { areConfStatesEquivalent } from "./configuration.ts";
 import { assert } from "../base/assert.ts";
 import type { EntryId, Log } from "./log.ts";
 import { LostEntriesError } from "./lost-entries-error.ts";
-import { LogDivergedError } from "./other-history-error.ts";
+import { LogDivergedError } from "./log-diverged-error.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./roles.ts";

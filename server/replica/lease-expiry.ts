@@ -7,12 +7,12 @@ import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { LeaseTimeToLive, PeerCalls } from "../ports/network.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import type { Leadership } from "./leadership.ts";
-import { NodeStats } from "./node-tallies.ts";
+import { NodeStats } from "./node-stats.ts";
 import { pause } from "../ports/pause.ts";
 import type { RequestContext } from "./proposals.ts";
 import type { Command } from "./command.ts";
 import type { WorkQueue } from "../scheduling/work-queue.ts";
-import type { Replica } from "../volume/replica.ts";
+import type { Replica } from "../data-dir/replica.ts";
 
 /** How often expired leases are looked for, and how many may be revoked each time: 1000 a second (etcd's lessor). */
 const EXPIRY_TICK_MS = 500;

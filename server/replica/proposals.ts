@@ -2,7 +2,7 @@ import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { must } from "../base/assert.ts";
 import { ChurnMap } from "../base/churn-map.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
-import { ConsensusStats } from "../consensus/consensus-tallies.ts";
+import { ConsensusStats } from "../consensus/consensus-stats.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
 import type { OperationDurations } from "./operation-durations.ts";

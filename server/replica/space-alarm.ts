@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { pause } from "../ports/pause.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../proto/gen/rpc_pb.js";
-import type { Replica } from "../volume/replica.ts";
+import type { Replica } from "../data-dir/replica.ts";
 import type { Command } from "./command.ts";
 import type { Compactor } from "./store/compactor.ts";
 import type { StoreFlusher } from "./store/store-flusher.ts";

@@ -5,8 +5,8 @@ import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Slices } from "../base/slices.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
-import { hasTooManyObjects, scanMessage } from "../proto/message-walk.ts";
-import type { SharedEncoding } from "../proto/sharing-form.ts";
+import { hasTooManyObjects, scanMessage } from "../proto/message-scan.ts";
+import type { SharedEncoding } from "../proto/shared-encoding.ts";
 
 /** What a handler may know of a call, whatever transport carries it. */
 export interface CallContext {

@@ -13,7 +13,7 @@ import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.
 import { getHeader, parseHexId } from "./network-identity.ts";
 import { CallLimiter } from "./call-limiter.ts";
 import type { PeerCall, PeerResponse, PeerClient } from "./peer-client.ts";
-import { findFault } from "./peer-fault-texts.ts";
+import { findFault } from "./peer-fault-messages.ts";
 import { parseHashKv, parseMembers, parseVersion } from "./peer-json.ts";
 
 export interface PeerCallsOptions {

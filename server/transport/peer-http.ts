@@ -9,7 +9,7 @@ import {
   encodeTimeToLiveResponse,
 } from "./lease-messages.ts";
 import { getHeader } from "./network-identity.ts";
-import { peerFaultMessage } from "./peer-fault-texts.ts";
+import { peerFaultMessage } from "./peer-fault-messages.ts";
 import { hashKvJson, membersJson, parseHashKvRequest, versionJson } from "./peer-json.ts";
 import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
 import type { PeerCaller } from "../ports/peer-handlers.ts";

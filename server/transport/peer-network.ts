@@ -14,7 +14,7 @@ import { EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
 import { networkMetrics, type NetworkMetrics } from "./network-metrics.ts";
 import { PeerClient, type PeerTls } from "./peer-client.ts";
-import { PeerDataCheck, type PeerDataCheckOptions } from "./peer-data.ts";
+import { PeerDataCheck, type PeerDataCheckOptions } from "./safeguards/peer-data-check.ts";
 import { Peer } from "./peer.ts";
 import type { StreamKind } from "./stream-writer.ts";
 

@@ -4,7 +4,7 @@ import { encodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { getHeader, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import type { PeerResponse, PeerClient } from "./peer-client.ts";
-import type { PeerDataCheck } from "./peer-data.ts";
+import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import type { UrlPicker } from "./url-picker.ts";
 

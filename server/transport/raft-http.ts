@@ -6,7 +6,7 @@ import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import { getHeader, validatePeerHeaders, parseHexId, senderUrls } from "./network-identity.ts";
-import { DUPLICATE_PROCESS_STATUS } from "./peer-processes.ts";
+import { DUPLICATE_PROCESS_STATUS } from "./safeguards/peer-process-check.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 

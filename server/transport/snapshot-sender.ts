@@ -5,7 +5,7 @@ import type { Message } from "../proto/raft-message.ts";
 import { encodeMessageFrame } from "./message-codec.ts";
 import { raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { awaitResponse, type PeerResponse, type PeerClient } from "./peer-client.ts";
-import type { PeerDataCheck } from "./peer-data.ts";
+import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { PROGRESS_HEADER } from "./snapshot-progress.ts";
 
 /** A peer that takes none of the database for so long is given up, unless it is heard: it may be busy with another one. */

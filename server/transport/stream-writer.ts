@@ -4,7 +4,7 @@ import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { writeChunk, type Chunk } from "./body-chunk.ts";
-import { abortConnection } from "./cut-connection.ts";
+import { abortConnection } from "./abort-connection.ts";
 import {
   encodeMessageFrame,
   encodeLinkHeartbeat,

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { generateIdentity } from "age-encryption";
 import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
-import { VolumeStore } from "../../operator/backup/volume-store.ts";
+import { VolumeStore } from "../../operator/backup/store/volume-store.ts";
 import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { errorChainMessages } from "../../tools/causes.ts";
+import { errorChainMessages } from "../../tools/error-chain-messages.ts";
 import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
 import { isTimeJudged } from "../support/time-limit.ts";

@@ -3,8 +3,8 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { inspect, parseArgs } from "node:util";
-import { manifestKey, snapshotKey } from "../../operator/types/backup-layout.ts";
-import type { JobErrorCode } from "../../operator/types/job-error-code.ts";
+import { manifestKey, snapshotKey } from "../../operator/types/backup/backup-layout.ts";
+import type { JobErrorCode } from "../../operator/types/jobs/job-error-code.ts";
 import type { StoredBackup } from "../../operator/plan/backup/backup-status.ts";
 import { KV, Lease } from "../../server/proto/gen/rpc_pb.js";
 import { etcdBinaries } from "../../tools/etcd-binaries.ts";

@@ -1,4 +1,4 @@
-import { OPTION_GROUPS } from "../../server/config/options.ts";
+import { OPTION_GROUPS } from "../../server/config/flags/options.ts";
 import type { BareApiServer } from "../support/bare-api-server.ts";
 import type { Verdicts } from "../support/verdicts.ts";
 import { cluster } from "./crd-validation-manifests.ts";

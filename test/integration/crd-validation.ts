@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { ETCD_BACKUP_SCHEDULE_SPEC } from "../../operator/types/etcd-backup-schedule.ts";
-import { ETCD_CLUSTER_SPEC } from "../../operator/types/etcd-cluster-spec.ts";
-import { ETCD_RESTORE_SPEC } from "../../operator/types/etcd-restore.ts";
-import { QUANTITY_PATTERN } from "../../operator/types/quantity.ts";
-import { fillDefaults } from "../../operator/types/schema-defaults.ts";
+import { ETCD_BACKUP_SCHEDULE_SPEC } from "../../operator/types/backup/etcd-backup-schedule.ts";
+import { ETCD_CLUSTER_SPEC } from "../../operator/types/cluster/etcd-cluster-spec.ts";
+import { ETCD_RESTORE_SPEC } from "../../operator/types/restore/etcd-restore.ts";
+import { QUANTITY_PATTERN } from "../../operator/types/schema/quantity.ts";
+import { fillDefaults } from "../../operator/types/schema/schema-defaults.ts";
 import { setCondition } from "../../operator/types/condition.ts";
 import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
 import { waitUntil } from "../support/wait-until.ts";

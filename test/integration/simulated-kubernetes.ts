@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SecretData } from "../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../operator/types/cluster/etcd-cluster.ts";
 import { memberSecretName } from "../../operator/types/names.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { Nature } from "../simulation/operator/controllers/nature.ts";

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { ContainerClient, StorageSharedKeyCredential } from "@azure/storage-blob";
-import { azureAgent } from "../../operator/backup/azure-agent.ts";
+import { azureAgent } from "../../operator/backup/store/azure/azure-agent.ts";
 import { azuriteScript } from "../../tools/azurite.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import { freePorts } from "./free-ports.ts";

@@ -1,4 +1,4 @@
-import type { JobDependencies } from "../../operator/backup/job-world.ts";
+import type { JobDependencies } from "../../operator/backup/job/job-dependencies.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 

@@ -1,6 +1,6 @@
 import { BlockList, isIPv6 } from "node:net";
 import type { Labels, NetworkPolicy } from "../../operator/resources/kubernetes-objects.ts";
-import type { AccessPeer } from "../../operator/types/access-schema.ts";
+import type { AccessPeer } from "../../operator/types/cluster-spec/access-schema.ts";
 
 /** Who opens a connection: a pod, or somebody outside of the Kubernetes cluster. */
 export type Caller =

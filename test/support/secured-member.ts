@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { issueSecret } from "../../operator/certificates/issue-secret.ts";
 import { secretText, type SecretData } from "../../operator/certificates/secret-data.ts";
-import { clusterCertificates } from "../../operator/resources/cluster-certificates.ts";
+import { clusterCertificates } from "../../operator/resources/tls/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../operator/types/names.ts";
 import { Client } from "../../server/client/client.ts";
 import { Cluster } from "./cluster.ts";

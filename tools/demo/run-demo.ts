@@ -1,5 +1,5 @@
 import { delimiter, dirname } from "node:path";
-import { shellQuote } from "../../server/cli/shell-word.ts";
+import { shellQuote } from "../../server/cli/io/shell-quote.ts";
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
 import { readChartExample } from "./manifests.ts";

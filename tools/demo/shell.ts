@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { shellQuote } from "../../server/cli/shell-word.ts";
+import { shellQuote } from "../../server/cli/io/shell-quote.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { DemoError } from "./demo-error.ts";
 

@@ -2,7 +2,7 @@ import { existsSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
-import { shellQuote } from "../../server/cli/shell-word.ts";
+import { shellQuote } from "../../server/cli/io/shell-quote.ts";
 import { kubernetesBinary, useQuickestKubernetes } from "../kubernetes/binaries.ts";
 import { chooseHost, parseHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { NODE_ARCH, type Architecture } from "../architecture.ts";
 import { NODE_VERSION } from "../pinned-node.ts";
 import { buildah } from "./buildah.ts";
-import { imageFolder } from "./places.ts";
+import { imageFolder } from "./layout.ts";
 
 /** What stands for the public Node image where no registry of images is: Debian's packages and npm's Node. */
 export const BASE_IMAGE = "localhost/kvorum-node:26";

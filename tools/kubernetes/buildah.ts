@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { imageFolder } from "./places.ts";
+import { imageFolder } from "./layout.ts";
 
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 /** Layers that are kept to make the next build quick; each build of changed sources adds about ten, 25 MB each. */

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { addresses, apiUrl, kubeconfigPath, nodeName, pkiFolder } from "./places.ts";
+import { addresses, apiUrl, kubeconfigPath, nodeName, pkiFolder } from "./layout.ts";
 
 const DAYS = "365";
 const openssl = (...args: readonly string[]): void => {

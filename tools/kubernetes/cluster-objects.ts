@@ -1,4 +1,4 @@
-import { addresses } from "./places.ts";
+import { addresses } from "./layout.ts";
 import { COREDNS_IMAGE } from "./program-image.ts";
 
 /** The provisioner's name, as claims and volumes carry it. */

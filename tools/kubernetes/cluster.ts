@@ -12,11 +12,11 @@ export { down, type DownOptions } from "./down.ts";
 export { builtImageId } from "./image.ts";
 export { kubectl, kubectlPath, kubectlWithInput } from "./kubectl.ts";
 export { runInMachine } from "./machine.ts";
-export { addresses, kubeconfigPath, logFolder, nodeName, volumesFolder } from "./places.ts";
+export { addresses, kubeconfigPath, logFolder, nodeName, volumesFolder } from "./layout.ts";
 export { runningStore } from "./running-store.ts";
 export { startClusterProgram, stopClusterProgram } from "./programs.ts";
 export { up, type UpOptions } from "./up.ts";
-export { pollUntil } from "./until.ts";
+export { pollUntil } from "./poll-until.ts";
 
 /** Helm 3, of a release that knows the cluster's. */
 export const helmPath = join(binFolder(), "helm");

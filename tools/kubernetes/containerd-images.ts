@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "no
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { inMachine } from "./machine.ts";
-import { containerdSocket, stateFolder } from "./places.ts";
+import { containerdSocket, stateFolder } from "./layout.ts";
 
 const IMPORT_TIMEOUT_MS = 300_000;
 const run = promisify(execFile);

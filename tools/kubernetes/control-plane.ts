@@ -4,7 +4,7 @@ import { binFolder } from "../go-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { kubernetesPath } from "./binaries.ts";
 import { clientKubeconfigPath } from "./certificates.ts";
-import { addresses, pkiFolder, stateFolder } from "./places.ts";
+import { addresses, pkiFolder, stateFolder } from "./layout.ts";
 import type { Program } from "./program.ts";
 
 /** Which server keeps what the API server stores: etcd 3.6, or the one of this project. */

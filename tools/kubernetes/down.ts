@@ -2,8 +2,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmdirSync, rmSync } from "node:fs";
 import { restoreKernelSettings } from "./kernel-settings.ts";
 import { stopMachine } from "./machine.ts";
-import { withFileLock } from "./one-at-a-time.ts";
-import { linkName, stateFolder } from "./places.ts";
+import { withFileLock } from "./file-lock.ts";
+import { linkName, stateFolder } from "./layout.ts";
 import { podCgroupsAreBusy, removePodCgroups } from "./pod-cgroups.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 

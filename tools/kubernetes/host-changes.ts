@@ -1,7 +1,7 @@
 import { cacheFolder } from "../cache-folder.ts";
 import { SETTINGS } from "./kernel-settings.ts";
 import { missingPackages } from "./packages.ts";
-import { addresses, linkName, stateFolder } from "./places.ts";
+import { addresses, linkName, stateFolder } from "./layout.ts";
 
 /** What a throwaway cluster changes on this machine, as text for the user. */
 export function hostChanges(): string {

@@ -15,8 +15,8 @@ import { repositoryRoot } from "../repository-root.ts";
 import { baseImage } from "./base-image.ts";
 import { buildah, clearLayersOverLimit } from "./buildah.ts";
 import { npmSecrets, npmSettings } from "./npm-secrets.ts";
-import { withFileLock } from "./one-at-a-time.ts";
-import { imageFolder } from "./places.ts";
+import { withFileLock } from "./file-lock.ts";
+import { imageFolder } from "./layout.ts";
 import { requirePackages } from "./packages.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 

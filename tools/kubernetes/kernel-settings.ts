@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { stateFolder } from "./places.ts";
+import { stateFolder } from "./layout.ts";
 
 /** What kubelet changes for the whole machine, whoever else is on it. */
 export const SETTINGS = [

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { kubernetesPath } from "./binaries.ts";
-import { kubeconfigPath } from "./places.ts";
+import { kubeconfigPath } from "./layout.ts";
 
 const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 120_000;

@@ -2,9 +2,9 @@ import { execFileSync, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PAUSE } from "./packages.ts";
-import { addresses, linkName, logFolder, nodeName, stateFolder } from "./places.ts";
-import { pidIfRunning, processIdentity } from "./process-start.ts";
-import { pollUntil } from "./until.ts";
+import { addresses, linkName, logFolder, nodeName, stateFolder } from "./layout.ts";
+import { pidIfRunning, processIdentity } from "./process-identity.ts";
+import { pollUntil } from "./poll-until.ts";
 
 /**
  * The node is a machine made of Linux namespaces: own processes, mounts, network, host name. Whatever runs in it, and

@@ -1,5 +1,5 @@
 import { Command, Option } from "commander";
-import { errorChainMessages } from "../causes.ts";
+import { errorChainMessages } from "../error-chain-messages.ts";
 import { down, kubeconfigPath, kubectlPath, loadImage, loadS3Gateway, up } from "./cluster.ts";
 import { STORES, type Store } from "./control-plane.ts";
 import { hostChanges } from "./host-changes.ts";

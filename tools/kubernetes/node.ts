@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubernetesPath } from "./binaries.ts";
 import { clientKubeconfigPath } from "./certificates.ts";
-import { addresses, containerdSocket, logFolder, nodeName, pkiFolder, stateFolder } from "./places.ts";
+import { addresses, containerdSocket, logFolder, nodeName, pkiFolder, stateFolder } from "./layout.ts";
 import type { Program } from "./program.ts";
 import { PAUSE_IMAGE } from "./program-image.ts";
 

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { imageFolder } from "./places.ts";
+import { imageFolder } from "./layout.ts";
 
 /** The images that hold one static program each, by the program's name. */
 export const PAUSE_IMAGE = "localhost/pause:1";

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { logFolder, stateFolder } from "./places.ts";
+import { logFolder, stateFolder } from "./layout.ts";
 import { runInMachine } from "./machine.ts";
-import { pollUntil } from "./until.ts";
+import { pollUntil } from "./poll-until.ts";
 
 /** A program of the cluster: what `start` and `stop` need to know. */
 export interface Program {

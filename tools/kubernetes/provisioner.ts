@@ -10,7 +10,7 @@ import {
 } from "@kubernetes/client-node";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { kubeconfigPath, volumesFolder } from "./places.ts";
+import { kubeconfigPath, volumesFolder } from "./layout.ts";
 import { PROVISIONER_READY } from "./provisioner-program.ts";
 import { shouldReclaim, volumeFor, pendingExpansionSize, pendingVolumeName } from "./provisioning.ts";
 

@@ -1,7 +1,7 @@
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { join } from "node:path";
 import { PROVISIONER } from "./cluster-objects.ts";
-import { nodeName } from "./places.ts";
+import { nodeName } from "./layout.ts";
 
 const CLAIM_PROVISIONER = "volume.kubernetes.io/storage-provisioner";
 const SELECTED_NODE = "volume.kubernetes.io/selected-node";

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STORES, type Store } from "./control-plane.ts";
 import { machinePid } from "./machine.ts";
-import { stateFolder } from "./places.ts";
+import { stateFolder } from "./layout.ts";
 
 const file = join(stateFolder, "store");
 

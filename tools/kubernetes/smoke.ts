@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { down, kubectl, kubectlWithInput, loadImage, pollUntil, up, volumesFolder } from "./cluster.ts";
 import { linkExists } from "./down.ts";
-import { linkName, stateFolder } from "./places.ts";
+import { linkName, stateFolder } from "./layout.ts";
 import { runningStore } from "./running-store.ts";
 
 /** `node tools/kubernetes/smoke.ts`: the throwaway cluster runs one pod of our image as the operator's pods run. */

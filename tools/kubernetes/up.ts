@@ -13,16 +13,16 @@ import { saveKernelSettings } from "./kernel-settings.ts";
 import { kubectl, kubectlWithInput } from "./kubectl.ts";
 import { startMachine } from "./machine.ts";
 import { configureNode, containerd, kubelet, kubeProxy } from "./node.ts";
-import { withFileLock } from "./one-at-a-time.ts";
+import { withFileLock } from "./file-lock.ts";
 import { PAUSE, requirePackages } from "./packages.ts";
-import { addresses, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./places.ts";
+import { addresses, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./layout.ts";
 import { podCgroupsAreBusy } from "./pod-cgroups.ts";
 import { COREDNS_IMAGE, PAUSE_IMAGE, programImage } from "./program-image.ts";
 import { isRunning, logFile, startProgram } from "./program.ts";
 import { provisioner, PROVISIONER_READY } from "./provisioner-program.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 import { recordStore, runningStore } from "./running-store.ts";
-import { pollUntil } from "./until.ts";
+import { pollUntil } from "./poll-until.ts";
 
 /** How to start a cluster. */
 export interface UpOptions {

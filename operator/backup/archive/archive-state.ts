@@ -1,4 +1,4 @@
-import { MAX_UNTIMED_SPANS, type ArchiverState, type ArchiveStatus } from "../../types/archive-schema.ts";
+import { MAX_UNTIMED_SPANS, type ArchiverState, type ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import { lastGap, lastArchivedRevision, windowsOf, type Gap, type Window } from "./coverage.ts";
 

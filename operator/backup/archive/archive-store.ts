@@ -1,6 +1,6 @@
-import { toJobError, type JobError } from "../job-error.ts";
-import type { JobDependencies } from "../job-world.ts";
-import type { ObjectStore } from "../object-store.ts";
+import { toJobError, type JobError } from "../job/job-error.ts";
+import type { JobDependencies } from "../job/job-dependencies.ts";
+import type { ObjectStore } from "../store/object-store.ts";
 import type { SegmentStore } from "./segment-store.ts";
 
 /** An archiver runs for months, so it opens the store again this often to pick up rotated credentials. */

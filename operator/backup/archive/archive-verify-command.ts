@@ -1,7 +1,7 @@
-import { isObjectError, JobError, toJobError } from "../job-error.ts";
-import type { JobEnvironment } from "../job-result.ts";
-import type { StoreFlags } from "../open-store.ts";
-import { runJob } from "../run-job.ts";
+import { isObjectError, JobError, toJobError } from "../job/job-error.ts";
+import type { JobEnvironment } from "../job/job-result.ts";
+import type { StoreFlags } from "../store/open-store.ts";
+import { runJob } from "../job/run-job.ts";
 import { rebuildSnapshot } from "./rebuild-snapshot.ts";
 import type { Timeline } from "./segment-name.ts";
 

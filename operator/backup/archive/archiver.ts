@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../server/base/message-of.ts";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
-import type { ArchiverState } from "../../types/archive-schema.ts";
-import { JobError } from "../job-error.ts";
+import type { ArchiverState } from "../../types/backup/archive-schema.ts";
+import { JobError } from "../job/job-error.ts";
 import { archiveState, type ArchiveState } from "./archive-state.ts";
 import type { ArchiveStore } from "./archive-store.ts";
 import { withoutUnreadableFiles, readCatalogs } from "./catalog.ts";

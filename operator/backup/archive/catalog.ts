@@ -1,6 +1,6 @@
-import { VOLUME_SCHEME, type Manifest } from "../../types/manifest.ts";
-import { listBackups, usableManifest, skipCause, type ListedBackup } from "../list-backups.ts";
-import type { ObjectStore } from "../object-store.ts";
+import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
+import { listBackups, usableManifest, skipCause, type ListedBackup } from "../operations/list-backups.ts";
+import type { ObjectStore } from "../store/object-store.ts";
 import {
   archivePrefix,
   parseSegmentKey,

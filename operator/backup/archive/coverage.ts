@@ -1,4 +1,4 @@
-import type { Manifest } from "../../types/manifest.ts";
+import type { Manifest } from "../../types/backup/manifest.ts";
 import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import type { StoredSegment, TimeSpan } from "./segment-name.ts";
 

@@ -1,6 +1,6 @@
-import { encryptionKeys } from "../encryption-keys.ts";
-import { toJobError } from "../job-error.ts";
-import { listBackups, type ListedBackup } from "../list-backups.ts";
+import { encryptionKeys } from "../encryption/encryption-keys.ts";
+import { toJobError } from "../job/job-error.ts";
+import { listBackups, type ListedBackup } from "../operations/list-backups.ts";
 import { backupPrefix, buildCatalog, listArchive, type Catalog } from "./catalog.ts";
 import { expiredKeys } from "./expiry.ts";
 import type { SegmentHeader } from "./segment-format.ts";

@@ -9,7 +9,7 @@ import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import { databaseChunks, layOutDatabase } from "../../../server/snapshot/database-stream.ts";
 import { MIN_LEAF_BYTES } from "../../../server/snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
-import { JobError } from "../job-error.ts";
+import { JobError } from "../job/job-error.ts";
 import type { NewerRows } from "./newer-rows.ts";
 
 /** The time of a lease that had expired before the archiver could ask for it. */

@@ -1,4 +1,4 @@
-import { JobError } from "../job-error.ts";
+import { JobError } from "../job/job-error.ts";
 import type { Catalog } from "./catalog.ts";
 import { findBaseBackup, latestCatalog, windowsOf } from "./coverage.ts";
 import type { Mark } from "./segment-format.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../server/base/message-of.ts";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
-import { LeaseTtls } from "./lease-times.ts";
+import { LeaseTtls } from "./lease-ttls.ts";
 import { OpenSegment } from "./open-segment.ts";
 import { encodeSegment, MAX_MARK_DISTANCE_MS, type Mark } from "./segment-format.ts";
 import type { Uploader } from "./uploader.ts";

@@ -1,7 +1,7 @@
 import { must } from "../../../server/base/assert.ts";
-import type { ArchiveTarget } from "../../types/archive-schema.ts";
-import type { Manifest } from "../../types/manifest.ts";
-import { JobError } from "../job-error.ts";
+import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
+import type { Manifest } from "../../types/backup/manifest.ts";
+import { JobError } from "../job/job-error.ts";
 import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import { findBaseBackup, segmentChain, lastMarkMs, lastArchivedRevision, latestCatalog } from "./coverage.ts";
 import { revisionNotCovered, timeNotCovered } from "./not-covered.ts";

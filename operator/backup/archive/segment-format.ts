@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { promisify } from "node:util";
 import { zstdCompress, zstdDecompress } from "node:zlib";
 import type { RevisionKey } from "../../../server/backend/revision.ts";
-import { JobError } from "../job-error.ts";
+import { JobError } from "../job/job-error.ts";
 
 /** The format that this release writes. docs/internals/archive.md describes it. */
 export const SEGMENT_FORMAT = 1;

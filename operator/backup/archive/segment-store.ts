@@ -1,9 +1,9 @@
-import { decrypterFor, encrypterFor, isWrongKey } from "../age-cipher.ts";
-import { encryptionKeys } from "../encryption-keys.ts";
-import { hasAgeHeader } from "../encryption-of.ts";
-import { JobError } from "../job-error.ts";
-import type { JobDependencies } from "../job-world.ts";
-import { bytesSource, type ObjectStore } from "../object-store.ts";
+import { decrypterFor, encrypterFor, isWrongKey } from "../encryption/age-cipher.ts";
+import { encryptionKeys } from "../encryption/encryption-keys.ts";
+import { hasAgeHeader } from "../encryption/detect-encryption.ts";
+import { JobError } from "../job/job-error.ts";
+import type { JobDependencies } from "../job/job-dependencies.ts";
+import { bytesSource, type ObjectStore } from "../store/object-store.ts";
 import { decodeSegment, type Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { withUnreadableFileErrors } from "./unreadable-files.ts";

@@ -1,4 +1,4 @@
-import { isObjectError, JobError, toJobError } from "../job-error.ts";
+import { isObjectError, JobError, toJobError } from "../job/job-error.ts";
 import { IN_ARCHIVE_TIER, type Catalog } from "./catalog.ts";
 
 /** Each attempt leaves out at least one more file. */

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { StoredObject } from "../object-store.ts";
+import type { StoredObject } from "../store/object-store.ts";
 import type { ArchiveStore } from "./archive-store.ts";
 import {
   segmentKey,

@@ -1,9 +1,9 @@
 import type { KubeObject } from "../../kube/kube-object.ts";
 import type { IndexFunction } from "../../kube/object-cache.ts";
 import { keyText } from "../../kube/object-key.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { LABELS } from "../../types/names.ts";
 
 /**

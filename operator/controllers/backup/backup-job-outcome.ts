@@ -1,6 +1,6 @@
 import type { jobKind } from "../../kube/kinds.ts";
 import type { JobOutcome, JobProblem } from "../../plan/backup/job-outcome.ts";
-import { needsManualIntervention } from "../../types/job-error-code.ts";
+import { needsManualIntervention } from "../../types/jobs/job-error-code.ts";
 import {
   ARCHIVE_CONTAINER,
   FETCH_CONTAINER,
@@ -8,7 +8,7 @@ import {
   type BackupJobPurpose,
   type SourceJobPurpose,
 } from "../../types/names.ts";
-import { parseJobResult, type JobResult } from "../../types/job-result.ts";
+import { parseJobResult, type JobResult } from "../../types/jobs/job-result.ts";
 import type { StoredPod } from "../cluster/cluster-objects.ts";
 
 type ContainerState = NonNullable<NonNullable<StoredPod["status"]>["containerStatuses"]>[number]["state"];

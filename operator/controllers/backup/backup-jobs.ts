@@ -1,13 +1,13 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { jobKind } from "../../kube/kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
-import type { BackupTask } from "../../resources/backup-commands.ts";
-import { backupJob } from "../../resources/backup-job.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { BackupTask } from "../../resources/jobs/backup-commands.ts";
+import { backupJob } from "../../resources/backup/backup-job.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { BackupJobPurpose } from "../../types/names.ts";
 import { isJobOf, findBackupJob, findBackupStore } from "./backup-observation.ts";
 import { certificateSecret } from "../tls/certificate-secret.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { createJob } from "../create-job.ts";
 
 /** Creates a Job that works on an EtcdBackup's snapshot. If it was created before a crash, the existing Job is used. */

@@ -5,15 +5,15 @@ import { ARCHIVE_SOURCE, backupSource, type BackupSource } from "../../plan/back
 import type { BackupObservation } from "../../plan/backup/backup-step.ts";
 import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
 import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source.ts";
-import type { EtcdBackupStore } from "../../types/etcd-backup-store.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
 import { BY_BACKUP } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { externalSource } from "./external-source.ts";
 import { clusterObjects } from "../cluster/cluster-objects.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { observeJob } from "../observe-job.ts";
 import { isOwnerless } from "../own-object.ts";
 

@@ -1,6 +1,6 @@
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { WorkQueue } from "../../kube/work-queue.ts";
-import { backupOutcome } from "../../plan/backup/ended-backup.ts";
+import { backupOutcome } from "../../plan/backup/finished-backup.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 

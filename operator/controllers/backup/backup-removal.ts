@@ -5,12 +5,12 @@ import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { deletionStep, type DeletionStep } from "../../plan/backup/backup-deletion.ts";
 import { waitingSince } from "../../plan/backup/status-message.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { EVENT_REASONS } from "../../types/event-reason.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeDeletion } from "./backup-observation.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 
 /** Reconciles an EtcdBackup that is being deleted: observes it, and executes the step that `deletionStep` chooses. */
 export async function removeBackup(

@@ -1,10 +1,10 @@
 import { keyText, parseKey } from "../../kube/object-key.ts";
 import type { ClusterSample, LabelledSample } from "../../observability/cluster-metrics.ts";
 import { backupReadiness, type LastBackup } from "../../plan/backup/backup-readiness.ts";
-import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
+import { EXTERNAL_FOLDER } from "../../types/backup/backup-layout.ts";
 import { findCondition } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { BY_CLUSTER_REF } from "./backup-indexes.ts";
 
 /** The values of the metrics about a cluster's backups, archive and rehearsals. */

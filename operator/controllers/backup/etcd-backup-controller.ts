@@ -13,16 +13,16 @@ import {
   storedStatus,
 } from "../../plan/backup/backup-status.ts";
 import { backupStep, type BackupStep } from "../../plan/backup/backup-step.ts";
-import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
-import { isUnreadableReason } from "../../types/job-error-code.ts";
+import { isUnreadableReason } from "../../types/jobs/job-error-code.ts";
 import { backupJobName, FINALIZERS, ANNOTATIONS } from "../../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
-import { isRefusal } from "../refusal-of.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { isRefusal } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
 
 /** What a backup waits for usually changes with an event; this is for what does not. */

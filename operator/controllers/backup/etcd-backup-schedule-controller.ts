@@ -13,12 +13,12 @@ import {
 } from "../../plan/backup/observed-schedule.ts";
 import { expiredBackups } from "../../plan/backup/retention.ts";
 import { scheduleStatus } from "../../plan/backup/schedule-status.ts";
-import { extraBackup, scheduledBackup, type RequestedBackup } from "../../resources/requested-backup.ts";
+import { extraBackup, scheduledBackup, type RequestedBackup } from "../../resources/backup/requested-backup.ts";
 import { isTrue } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";

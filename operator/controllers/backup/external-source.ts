@@ -1,8 +1,8 @@
 import type { BackupSource } from "../../plan/backup/backup-source.ts";
-import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { External } from "../../types/external-schema.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import { EXTERNAL_FOLDER } from "../../types/backup/backup-layout.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { External } from "../../types/backup/external-schema.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { externalSecret } from "../external-secret.ts";
 
 /** The source of a backup with `spec.external`. Its Secrets are read only while its Job is still to be created. */

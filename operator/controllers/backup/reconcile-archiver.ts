@@ -4,17 +4,17 @@ import { keyOf, keyText } from "../../kube/object-key.ts";
 import { archivedClusterId, archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
 import type { JobProblem } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
-import { archiverDeployment, type ArchiverInputs } from "../../resources/archiver-deployment.ts";
-import type { ArchiverState } from "../../types/archive-schema.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import { archiverDeployment, type ArchiverInputs } from "../../resources/backup/archiver-deployment.ts";
+import type { ArchiverState } from "../../types/backup/archive-schema.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import { archiverName, archiverSelector, hostUrl, PORTS } from "../../types/names.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
-import { findOwnedObject } from "../find-own.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { findOwnedObject } from "../find-owned-object.ts";
 import { ForeignObjectError, FormerObjectError } from "../foreign-object-error.ts";
 import { BY_CLUSTER } from "../informers.ts";
-import { podFailureReason } from "../kubelet-trouble.ts";
+import { podFailureReason } from "../pod-failure-reason.ts";
 import { ownObject } from "../own-object.ts";
-import { isRefusal } from "../refusal-of.ts";
+import { isRefusal } from "../step-refusal.ts";
 
 const STATE_TIMEOUT_MS = 3000;
 

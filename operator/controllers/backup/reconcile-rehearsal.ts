@@ -11,18 +11,18 @@ import {
   pendingReport,
   type RehearsalReport,
 } from "../../plan/backup/rehearsal.ts";
-import { rehearsalJob, type RehearsalInputs } from "../../resources/rehearsal-job.ts";
-import type { ArchiveStatus } from "../../types/archive-schema.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import { ETCD_CLUSTER_SPEC } from "../../types/etcd-cluster-spec.ts";
+import { rehearsalJob, type RehearsalInputs } from "../../resources/backup/rehearsal-job.ts";
+import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import { ETCD_CLUSTER_SPEC } from "../../types/cluster/etcd-cluster-spec.ts";
 import { ANNOTATIONS, ARCHIVE_CONTAINER, LABELS } from "../../types/names.ts";
-import { withDefaults } from "../../types/schema-defaults.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import { withDefaults } from "../../types/schema/schema-defaults.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
 import { ownObject } from "../own-object.ts";
-import { isRefusal } from "../refusal-of.ts";
+import { isRefusal } from "../step-refusal.ts";
 import { findBackupStore } from "./backup-observation.ts";
 import { findRehearsalJob } from "./schedule-observation.ts";
 import { scheduleTimes } from "./schedule-times.ts";

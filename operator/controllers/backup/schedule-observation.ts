@@ -1,13 +1,13 @@
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import { scheduleCursorMs } from "../../plan/backup/backup-schedule.ts";
-import { finishedBackup, backupOutcome } from "../../plan/backup/ended-backup.ts";
+import { finishedBackup, backupOutcome } from "../../plan/backup/finished-backup.ts";
 import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { ANNOTATIONS, LABELS, rehearsalJobName } from "../../types/names.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ownObject } from "../own-object.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { scheduleTimes } from "./schedule-times.ts";

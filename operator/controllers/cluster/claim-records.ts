@@ -1,15 +1,15 @@
 import { hash } from "node:crypto";
 import { keyOf } from "../../kube/object-key.ts";
-import { readRecord, recordPatch, type ClaimRecord } from "../../resources/claim-record.ts";
-import { podEtcdRelease } from "../../resources/etcd-release.ts";
-import type { DesiredObject } from "../../resources/wanted-objects.ts";
-import { incarnationAfterRestore, incarnationOf } from "../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { readRecord, recordPatch, type ClaimRecord } from "../../resources/storage/claim-record.ts";
+import { podEtcdRelease } from "../../resources/pod/etcd-release.ts";
+import type { DesiredObject } from "../../resources/cluster-objects.ts";
+import { incarnationAfterRestore, incarnationOf } from "../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateSecretName, LABELS } from "../../types/names.ts";
 import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
 import { certificateData } from "../tls/certificate-secret.ts";
 import type { ClusterObjects, StoredClaim } from "./cluster-objects.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type Claims = Pick<ClusterObjects, "claims">;

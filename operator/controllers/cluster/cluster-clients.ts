@@ -1,10 +1,10 @@
 import { secretText } from "../../certificates/secret-data.ts";
 import type { MemberClients, MemberTls } from "../../etcd/endpoint-clients.ts";
 import { withPeerTls, type PeerRequest } from "../../etcd/peer-request.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { clientServiceName } from "../../types/names.ts";
 import { certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 
 /** Returns etcd clients for a cluster's members. Over TLS they present the operator's certificate, if it has one. */
 export function clusterClients(

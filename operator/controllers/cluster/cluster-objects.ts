@@ -1,11 +1,11 @@
 import type { claimKind, podKind, statefulSetKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { Claim, Pod, StatefulSet } from "../../plan/cluster/observation.ts";
-import { belongsToIncarnation } from "../../resources/pod-template.ts";
-import { needsRestart } from "../../resources/restart-request.ts";
-import { isFromTemplate } from "../../resources/template-hash.ts";
-import { incarnationOf } from "../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { belongsToIncarnation } from "../../resources/pod/pod-template.ts";
+import { needsRestart } from "../../resources/workload/restart-request.ts";
+import { isFromTemplate } from "../../resources/workload/template-hash.ts";
+import { incarnationOf } from "../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import {
   FINALIZERS,
   LABELS,
@@ -15,10 +15,10 @@ import {
   statefulSetName,
   ANNOTATIONS,
 } from "../../types/names.ts";
-import { quantityValue } from "../../types/quantity.ts";
-import { desiredVolumeSize } from "../../resources/volume-size.ts";
+import { quantityValue } from "../../types/schema/quantity.ts";
+import { desiredVolumeSize } from "../../resources/storage/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
-import { podFailureReason } from "../kubelet-trouble.ts";
+import { podFailureReason } from "../pod-failure-reason.ts";
 import { isOwnerless, ownObject } from "../own-object.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;

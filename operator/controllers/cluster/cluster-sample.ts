@@ -1,6 +1,6 @@
 import type { ClusterSample } from "../../observability/cluster-metrics.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { backupSample } from "../backup/backup-sample.ts";
 
 /** Converts a cluster's status into the values of its Prometheus metrics. `lookedAtMs` is when it was observed. */

@@ -1,9 +1,9 @@
-import { readRecord } from "../../resources/claim-record.ts";
-import { wasBootstrapped } from "../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { readRecord } from "../../resources/storage/claim-record.ts";
+import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { memberObjectName } from "../../types/names.ts";
 import type { StoredStatefulSet, ClusterObjects } from "./cluster-objects.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { hasObject } from "./object-names.ts";
 
 /**

@@ -1,10 +1,10 @@
 import type { Informer } from "../../kube/informer.ts";
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { keyText } from "../../kube/object-key.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { memberObjectName } from "../../types/names.ts";
 import type { StoredStatefulSet } from "./cluster-objects.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ownObject } from "../own-object.ts";
 
 /** The names of a cluster's ServiceAccount and PodDisruptionBudget. */

@@ -16,16 +16,16 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 import { type ObjectKey, keyText } from "../../kube/object-key.ts";
 import type { ResourceKind } from "../../kube/resource-kind.ts";
 import type { ClusterObject } from "../../plan/cluster/observation.ts";
-import { withRequestTime } from "../../resources/claim-growth.ts";
-import type { DesiredCertificate } from "../../resources/cluster-certificates.ts";
-import { podsStartableWithout, type SecretLayout } from "../../resources/member-secrets.ts";
-import type { DesiredObject } from "../../resources/wanted-objects.ts";
-import { wasBootstrapped } from "../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import { withRequestTime } from "../../resources/storage/claim-growth.ts";
+import type { DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
+import { podsStartableWithout, type SecretLayout } from "../../resources/tls/member-secrets.ts";
+import type { DesiredObject } from "../../resources/cluster-objects.ts";
+import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { applyCertificate, certificateState, removeCertificate } from "../tls/owned-certificates.ts";
 import { ownSecret } from "../tls/certificate-secret.ts";
-import { findOwnedObject } from "../find-own.ts";
+import { findOwnedObject } from "../find-owned-object.ts";
 import { ownObject } from "../own-object.ts";
 
 /** Compares one of a cluster's objects, as the cache holds it, with its desired state. */

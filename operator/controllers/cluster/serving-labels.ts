@@ -1,5 +1,5 @@
-import type { DesiredObject } from "../../resources/wanted-objects.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { DesiredObject } from "../../resources/cluster-objects.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS, ordinalOfPod } from "../../types/names.ts";
 import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
 

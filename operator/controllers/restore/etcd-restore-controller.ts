@@ -13,11 +13,11 @@ import {
 } from "../../plan/restore/restore-status.ts";
 import type { RestoreStep } from "../../plan/restore/restore-progress.ts";
 import { restoreStep } from "../../plan/restore/restore-step.ts";
-import { restoredCluster } from "../../resources/restored-cluster.ts";
-import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
+import { restoredCluster } from "../../resources/restore/restored-cluster.ts";
+import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
-import { isRefusal } from "../refusal-of.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { isRefusal } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";

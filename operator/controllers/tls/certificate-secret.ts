@@ -1,11 +1,11 @@
 import type { SecretData } from "../../certificates/secret-data.ts";
 import type { secretKind } from "../../kube/kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
-import { ORDINALS } from "../../resources/member-secrets.ts";
-import { hasCertificateFor } from "../../types/brought-secret.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { ORDINALS } from "../../resources/tls/member-secrets.ts";
+import { hasCertificateFor } from "../../types/cluster/provided-secret.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, type CertificatePurpose } from "../../types/names.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ownObject } from "../own-object.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;

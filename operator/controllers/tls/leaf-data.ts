@@ -1,7 +1,7 @@
 import type { SecretData } from "../../certificates/secret-data.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateData, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { neededSecretNames } from "./observe-member-secrets.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;

@@ -1,9 +1,9 @@
-import { parseLeafCertificate } from "../../certificates/leaf-in.ts";
-import { parseClusterCAs } from "../../certificates/succession.ts";
+import { parseLeafCertificate } from "../../certificates/parse-leaf-certificate.ts";
+import { parseClusterCAs } from "../../certificates/ca-secret.ts";
 import { caRotation, isAnnouncementComplete, type CaRotation } from "../../plan/tls/ca-rotation.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateData } from "./certificate-secret.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { leafData } from "./leaf-data.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { parseLeafCertificate } from "../../certificates/leaf-in.ts";
-import { parseClusterCAs } from "../../certificates/succession.ts";
+import { parseLeafCertificate } from "../../certificates/parse-leaf-certificate.ts";
+import { parseClusterCAs } from "../../certificates/ca-secret.ts";
 import { canReissueSafely } from "../../plan/tls/ca-rotation.ts";
 import {
   interimLayout,
@@ -10,14 +10,14 @@ import {
   type LayoutState,
   type MemberSecrets,
   type SecretLayout,
-} from "../../resources/member-secrets.ts";
-import { belongsToCluster } from "../../resources/pod-template.ts";
-import { podSecretLayout } from "../../resources/tls-mode.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+} from "../../resources/tls/member-secrets.ts";
+import { belongsToCluster } from "../../resources/pod/pod-template.ts";
+import { podSecretLayout } from "../../resources/tls/tls-mode.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, ordinalOfPod } from "../../types/names.ts";
 import { certificateData, certificateSecret, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
 import { clusterObjects, type ClusterObjects } from "../cluster/cluster-objects.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 

@@ -1,11 +1,11 @@
-import { copyProvidedCA, validateProvidedCA, isCopyOfProvidedCA } from "../../certificates/given-authority.ts";
+import { copyProvidedCA, validateProvidedCA, isCopyOfProvidedCA } from "../../certificates/provided-ca.ts";
 import type { SecretData } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
-import { caCertificateRequest, isIssuedFor } from "../../resources/authority-request.ts";
-import type { DesiredCertificate } from "../../resources/cluster-certificates.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { caCertificateRequest, isIssuedFor } from "../../resources/tls/ca-certificate-request.ts";
+import type { DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { issuedCAName, LABELS } from "../../types/names.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { requestCa } from "./request-ca.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 

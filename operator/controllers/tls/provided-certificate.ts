@@ -2,13 +2,13 @@ import {
   providedSecretData,
   validateProvidedCertificate,
   breaksMutualTrust,
-} from "../../certificates/brought-certificate.ts";
+} from "../../certificates/provided-certificate.ts";
 import type { SecretData } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
-import { allowedPeerNames, type DesiredCertificate } from "../../resources/cluster-certificates.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { allowedPeerNames, type DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { LABELS } from "../../types/names.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { leafData } from "./leaf-data.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 

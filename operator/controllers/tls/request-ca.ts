@@ -1,11 +1,11 @@
 import { SHORT_CALL_LIMITS } from "../../kube/api-call.ts";
 import { certificateKind, secretKind } from "../../kube/kinds.ts";
 import { isFault } from "../../kube/kube-error.ts";
-import { isIssuedFor, type CACertificateRequest } from "../../resources/authority-request.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { isIssuedFor, type CACertificateRequest } from "../../resources/tls/ca-certificate-request.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { LABELS } from "../../types/names.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
-import { findOwnedObject } from "../find-own.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { findOwnedObject } from "../find-owned-object.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 

@@ -2,13 +2,13 @@ import { changeAccount, readAccount, type AccountNames } from "../../etcd/accoun
 import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import type { MemberClients } from "../../etcd/endpoint-clients.ts";
 import { ensurePassword } from "../../etcd/password.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdUser } from "../../types/etcd-user.ts";
-import type { AccountChange, UserAccount } from "../../types/user-account.ts";
-import { userName, userRole } from "../../types/user-names.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
+import { userName, userRole } from "../../types/user/user-names.ts";
 import { clusterClients } from "../cluster/cluster-clients.ts";
 import { clusterObjects, observedPod } from "../cluster/cluster-objects.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { clientEndpoint } from "../cluster/observe/probe-members.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
 

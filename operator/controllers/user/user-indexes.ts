@@ -1,6 +1,6 @@
 import { keyText } from "../../kube/object-key.ts";
-import type { EtcdUser } from "../../types/etcd-user.ts";
-import { userName } from "../../types/user-names.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import { userName } from "../../types/user/user-names.ts";
 
 /** The index of users by `namespace/name` of their cluster. */
 export const BY_CLUSTER_OF_USER = "clusterOfUser";

@@ -1,11 +1,11 @@
 import { keyPermissions } from "../../etcd/key-permissions.ts";
 import { firstUser } from "../../plan/user/first-user.ts";
 import type { UserObservation } from "../../plan/user/user-step.ts";
-import { allowedPeerNames } from "../../resources/cluster-certificates.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdUser } from "../../types/etcd-user.ts";
-import { userName, userRole } from "../../types/user-names.ts";
-import type { ControllerDependencies } from "../controller-world.ts";
+import { allowedPeerNames } from "../../resources/tls/cluster-certificates.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import { userName, userRole } from "../../types/user/user-names.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { accountKey, BY_ACCOUNT, clusterKey } from "./user-indexes.ts";
 import { hasUserSecret } from "./user-secret.ts";
 

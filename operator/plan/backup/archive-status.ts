@@ -1,6 +1,6 @@
-import type { ArchiverState, ArchiveStatus } from "../../types/archive-schema.ts";
+import type { ArchiverState, ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { findCondition, isTrue, timestamp, type ConditionUpdate } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";

@@ -1,4 +1,4 @@
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { ownsKey, sharesSnapshot } from "./backup-record.ts";
 import type { JobOutcome } from "./job-outcome.ts";

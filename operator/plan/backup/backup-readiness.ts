@@ -1,9 +1,9 @@
-import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
+import { EXTERNAL_FOLDER } from "../../types/backup/backup-layout.ts";
 import { findCondition, type ConditionUpdate } from "../../types/condition.ts";
-import type { ClusterReason } from "../../types/condition-reason.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdClusterStatus } from "../../types/etcd-cluster-status.ts";
+import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdClusterStatus } from "../../types/cluster/etcd-cluster-status.ts";
 
 /** The newest backup that succeeded, as `status.lastBackup` has it. */
 export type LastBackup = NonNullable<EtcdClusterStatus["lastBackup"]>;

@@ -1,8 +1,8 @@
-import { parseSnapshotKey } from "../../types/backup-layout.ts";
+import { parseSnapshotKey } from "../../types/backup/backup-layout.ts";
 import type { Condition } from "../../types/condition.ts";
-import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
+import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
-import { backupOutcome } from "./ended-backup.ts";
+import { backupOutcome } from "./finished-backup.ts";
 
 /**
  * The status of a finished EtcdBackup, stored in an annotation so that a copy of the object can be recognized. Tools

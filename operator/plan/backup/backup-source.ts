@@ -1,7 +1,7 @@
-import { FROM_ARCHIVE_FOLDER } from "../../types/backup-layout.ts";
+import { FROM_ARCHIVE_FOLDER } from "../../types/backup/backup-layout.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import { memberClientUrl, ordinalOfPod } from "../../types/names.ts";
 
 /** The members or the volume that a backup reads from, or the reason why none is available. */

@@ -1,6 +1,6 @@
-import type { JobResult } from "../../types/job-result.ts";
+import type { JobResult } from "../../types/jobs/job-result.ts";
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
-import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
+import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
 import { START_DELAYS } from "./job-outcome.ts";
 import { truncateMessage, waitingSince } from "./status-message.ts";

@@ -1,6 +1,6 @@
-import { snapshotKey } from "../../types/backup-layout.ts";
+import { snapshotKey } from "../../types/backup/backup-layout.ts";
 import { findCondition } from "../../types/condition.ts";
-import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
+import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import { backupJobName } from "../../types/names.ts";
 import { recordedStatus } from "./backup-record.ts";
 import type { JobOutcome, JobProblem } from "./job-outcome.ts";

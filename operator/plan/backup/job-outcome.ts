@@ -1,4 +1,4 @@
-import type { JobResult } from "../../types/job-result.ts";
+import type { JobResult } from "../../types/jobs/job-result.ts";
 
 /** What is the matter with a Job, as the reason and the message of a condition. */
 export interface JobProblem {

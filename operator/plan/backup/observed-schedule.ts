@@ -1,6 +1,6 @@
-import { durationMs } from "../../types/duration.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import { durationMs } from "../../types/schema/duration.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { scheduleDecision, type ScheduleDecision } from "./backup-schedule.ts";
 import { nextExpiryMs, type FinishedBackup } from "./retention.ts";
 

@@ -1,7 +1,7 @@
 import { findCondition, timestamp, type ConditionUpdate } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { LastRehearsal, RehearsalStatus } from "../../types/rehearsal-schema.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { LastRehearsal, RehearsalStatus } from "../../types/backup/rehearsal-schema.ts";
 import type { JobOutcome, JobProblem } from "./job-outcome.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";

@@ -3,7 +3,7 @@ import {
   RETAINED_MAX,
   type BackupScheduleConditionType,
   type EtcdBackupScheduleStatus,
-} from "../../types/etcd-backup-schedule.ts";
+} from "../../types/backup/etcd-backup-schedule.ts";
 import { archiveStatus, type ObservedArchiver } from "./archive-status.ts";
 import type { ScheduleDecision } from "./backup-schedule.ts";
 import { truncateMessage } from "./status-message.ts";

@@ -1,4 +1,4 @@
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { BackupSource } from "./backup-source.ts";
 
 /** The volume that a backup is to read. */

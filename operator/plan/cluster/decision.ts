@@ -1,7 +1,7 @@
 import type { Operation } from "./operation.ts";
-import type { ClusterReason } from "../../types/condition-reason.ts";
+import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { Step } from "./step.ts";
-import type { TakeOverStatus } from "../../types/takeover-schema.ts";
+import type { TakeOverStatus } from "../../types/cluster-spec/takeover-schema.ts";
 
 /**
  * The result of planning: the next step, and the reason for it.

@@ -2,7 +2,7 @@ import { timestamp } from "../../types/condition.ts";
 import type { Decision } from "./decision.ts";
 import type { Observation } from "./observation.ts";
 import type { Operation } from "./operation.ts";
-import type { ClusterReason } from "../../types/condition-reason.ts";
+import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { None, Step, Wait } from "./step.ts";
 
 /** How soon to reconcile again, by what the operator waits for. Some changes cause no watch event. */

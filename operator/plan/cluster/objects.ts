@@ -5,7 +5,7 @@ import type { ClusterObject, Observation } from "./observation.ts";
 import { isBackingOff, refusalKey, refusalText } from "./refusal-backoff.ts";
 import type { ApplyObject } from "./step.ts";
 import { isTemplateHeld } from "./lifecycle/template-fit.ts";
-import { precedingUpgrade } from "./lifecycle/upgrade-turn.ts";
+import { precedingUpgrade } from "./lifecycle/upgrade-order.ts";
 
 /** Adds the finalizer before any object is created, so that the operator never misses the cluster's deletion. */
 export function addFinalizer({ cluster, recorded }: Observation): Decision | undefined {

@@ -1,8 +1,8 @@
-import type { MemberStatus } from "../../types/etcd-cluster-status.ts";
+import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { HexId } from "../../types/hex-id.ts";
-import type { DefragmentMode } from "../../types/maintenance-schema.ts";
-import type { RunningMember } from "../../types/running-member.ts";
-import type { TlsMode } from "../../types/tls-schema.ts";
+import type { DefragmentMode } from "../../types/cluster-spec/maintenance-schema.ts";
+import type { RunningMember } from "../../types/cluster/running-member.ts";
+import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 import type { Expansion, UnboundClaim } from "./storage/claim-state.ts";

@@ -3,7 +3,7 @@ import type { Decision } from "./decision.ts";
 import { unhealthyPodMessage, isHealthy, podAt } from "./member-pod.ts";
 import { type QuorateObservation, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
-import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-turn.ts";
+import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-order.ts";
 
 /** How long the kubelet may take to mark a serving member's pod ready. After that, the pod counts as unhealthy. */
 const READY_LIMIT_MS = 60_000;

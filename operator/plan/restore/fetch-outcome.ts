@@ -1,4 +1,4 @@
-import { needsManualIntervention } from "../../types/job-error-code.ts";
+import { needsManualIntervention } from "../../types/jobs/job-error-code.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 
 /**

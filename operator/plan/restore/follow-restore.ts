@@ -1,5 +1,5 @@
 import { findCondition, isTrue } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { podName, restoreJobName } from "../../types/names.ts";
 import { truncateMessage } from "../backup/status-message.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";

@@ -1,5 +1,5 @@
-import type { ArchiveStatus } from "../../types/archive-schema.ts";
-import { REVISION_BUMP } from "../../types/restored-marker.ts";
+import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
+import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import type { RestoreObservation } from "./restore-progress.ts";
 
 /** After an in-place restore: how much of the replaced data the archive has. Undefined without an archive. */

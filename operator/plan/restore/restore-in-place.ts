@@ -1,8 +1,8 @@
-import { incarnationAfterRestore, incarnationOf } from "../../types/cluster-life.ts";
+import { incarnationAfterRestore, incarnationOf } from "../../types/cluster/incarnation.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { claimName, podName } from "../../types/names.ts";
-import { restoreSpaceBytes } from "../../types/restore-space.ts";
+import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
 import { followRestore } from "./follow-restore.ts";
 import { previousDataText } from "./previous-data.ts";

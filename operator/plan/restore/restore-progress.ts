@@ -1,6 +1,6 @@
-import type { ArchiveStatus } from "../../types/archive-schema.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
+import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { FetchOutcome } from "./fetch-outcome.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 import type { ResolvedSource, RestoreSnapshot } from "./restore-source.ts";

@@ -1,6 +1,6 @@
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
-import type { FoundBackup } from "../../types/job-result.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
+import type { FoundBackup } from "../../types/jobs/job-result.ts";
 import { finalBackupName } from "../../types/names.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 

@@ -1,5 +1,5 @@
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
-import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/etcd-restore.ts";
+import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/restore/etcd-restore.ts";
 import { START_DELAYS, type JobProblem } from "../backup/job-outcome.ts";
 import { truncateMessage, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";

@@ -1,4 +1,4 @@
-import type { AccountChange, KeyPermission, UserAccount } from "../../types/user-account.ts";
+import type { AccountChange, KeyPermission, UserAccount } from "../../types/user/user-account.ts";
 
 /** An account as it should be; the role of its own comes first. */
 export type DesiredAccount = Readonly<

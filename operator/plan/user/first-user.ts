@@ -1,4 +1,4 @@
-import type { EtcdUser } from "../../types/etcd-user.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
 
 /**
  * Chooses the owner when several EtcdUsers name the same etcd user: the one that the user was created for, or else the

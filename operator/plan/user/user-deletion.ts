@@ -1,6 +1,6 @@
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdUser } from "../../types/etcd-user.ts";
-import type { AccountChange, UserAccount } from "../../types/user-account.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
 import { isUserRecorded } from "./user-step.ts";
 
 /** What the deletion of an EtcdUser does next. */

@@ -1,6 +1,6 @@
 import { setCondition } from "../../types/condition.ts";
-import type { EtcdUser, EtcdUserStatus } from "../../types/etcd-user.ts";
-import type { UserReason } from "../../types/user-reason.ts";
+import type { EtcdUser, EtcdUserStatus } from "../../types/user/etcd-user.ts";
+import type { UserReason } from "../../types/user/user-reason.ts";
 import { truncateMessage } from "../backup/status-message.ts";
 
 /** Computes the status of an EtcdUser. Its Ready condition is True only for the reason UserReady. */

@@ -1,9 +1,9 @@
 import { findCondition } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdUser } from "../../types/etcd-user.ts";
-import type { AccountChange, UserAccount } from "../../types/user-account.ts";
-import { USER_ROLE_PREFIX, userName } from "../../types/user-names.ts";
-import type { UserReason } from "../../types/user-reason.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
+import { USER_ROLE_PREFIX, userName } from "../../types/user/user-names.ts";
+import type { UserReason } from "../../types/user/user-reason.ts";
 import { accountChanges, type DesiredAccount } from "./account-changes.ts";
 
 /** Everything that a decision about an EtcdUser rests on. */

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { backupKind } from "../../kube/kvorum-kinds.ts";
-import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
+import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";

@@ -1,9 +1,9 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
-import type { AccessPeer } from "../../types/access-schema.ts";
-import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
-import { CLUSTER_NAME_MAX } from "../../types/etcd-cluster.ts";
-import { ENDPOINT_PATTERN } from "../../types/external-schema.ts";
+import type { AccessPeer } from "../../types/cluster-spec/access-schema.ts";
+import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { CLUSTER_NAME_MAX } from "../../types/cluster/etcd-cluster.ts";
+import { ENDPOINT_PATTERN } from "../../types/backup/external-schema.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore } from "../choose-store.ts";

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { covers } from "../../kube/covers.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { findCondition } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { clusterProgress, requireActive, rereadCluster, canceledProgress, type Progress } from "../follow.ts";

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { claimKind } from "../../kube/kinds.ts";
-import { isRenewalRequested } from "../../resources/volume-renewal.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { isRenewalRequested } from "../../resources/storage/volume-renewal.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS } from "../../types/names.ts";
 import { addChangeFlags, makeChange, type ChangeFlags, type Write } from "../change.ts";
 import { clusterProgress, requireActive, rereadCluster, canceledProgress } from "../follow.ts";

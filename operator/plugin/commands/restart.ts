@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { statefulSetKind } from "../../kube/kinds.ts";
-import { RESTARTS_DELAYED_TEXT } from "../../types/condition-reason.ts";
+import { RESTARTS_DELAYED_TEXT } from "../../types/cluster/condition-reason.ts";
 import { findCondition } from "../../types/condition.ts";
 import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
 import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";

@@ -1,9 +1,9 @@
 import { Option, type Command } from "commander";
 import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
-import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
-import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/etcd-cluster.ts";
-import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { finalBackupName } from "../../types/names.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags, type Write } from "../change.ts";

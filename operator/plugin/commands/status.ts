@@ -2,7 +2,7 @@ import { styleText } from "node:util";
 import type { Command } from "commander";
 import { isFault } from "../../kube/kube-error.ts";
 import { backupScheduleKind } from "../../kube/kvorum-kinds.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { scrapeMembers } from "../members/member-metrics.ts";
 import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import type { OpenSession, Session } from "../session.ts";

@@ -1,5 +1,5 @@
 import { Option, type Command } from "commander";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { parseDuration, parsePositive } from "../flag-values.ts";
 import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
@@ -7,7 +7,7 @@ import { formatBytes, outputOption, serialize, formatTable, type OutputFormat } 
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { measureUsage } from "../top/measure-usage.ts";
-import type { PrefixUsage } from "../top/prefix-tally.ts";
+import type { PrefixUsage } from "../top/prefix-counter.ts";
 
 const PROGRESS_INTERVAL_MS = 2000;
 

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { secretKind } from "../../kube/kinds.ts";
 import { isTrue } from "../../types/condition.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateSecretName, hostUrl, PORTS } from "../../types/names.ts";
 import { secretBytes } from "../../types/secret-bytes.ts";
 import { PluginError } from "../plugin-error.ts";

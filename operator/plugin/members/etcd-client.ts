@@ -1,5 +1,5 @@
 import type { Client } from "../../../server/client/client.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { clientHost } from "../../types/names.ts";
 import type { Session } from "../session.ts";
 import { clientAccess, type AccessFlags } from "./client-access.ts";

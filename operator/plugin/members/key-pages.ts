@@ -1,5 +1,5 @@
 import type { Client } from "../../../server/client/client.ts";
-import { prefixEnd } from "../../../server/client/key-range-end.ts";
+import { prefixEnd } from "../../../server/client/prefix-end.ts";
 
 /** A page aims at this size. It starts small and at most doubles, because the next values may be much larger. */
 const PAGE_BYTES = 4 * 2 ** 20;

@@ -13,7 +13,7 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 import { backupKind, backupScheduleKind, backupStoreKind, restoreKind } from "../../kube/kvorum-kinds.ts";
 import { resourcePath, type ResourceKind } from "../../kube/resource-kind.ts";
 import { statusMessage, type StatusBody } from "../../kube/status-fault.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { LABELS, MEMBER_CONTAINER } from "../../types/names.ts";
 import { getText } from "../kubectl/get-text.ts";
 import { serialize } from "../output.ts";

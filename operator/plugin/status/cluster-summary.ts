@@ -1,10 +1,10 @@
-import { containerCommands } from "../../resources/command-words.ts";
-import { quotaFromCommand } from "../../resources/server-arguments.ts";
-import type { ArchiveStatus } from "../../types/archive-schema.ts";
+import { containerCommands } from "../../resources/pod/container-commands.ts";
+import { quotaFromCommand } from "../../resources/pod/server-arguments.ts";
+import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { findCondition } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
-import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { gauge, type Scrapes } from "../members/member-metrics.ts";
 import type { MemberPod } from "../session.ts";
 import { findProblems, type Problem } from "./problems.ts";

@@ -1,8 +1,8 @@
 import { findCondition, type Condition } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
-import type { ClusterConditionType, EtcdCluster } from "../../types/etcd-cluster.ts";
-import { evenSizeWarning } from "../../types/even-size.ts";
-import { isTakingOver } from "../../types/takeover-schema.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { ClusterConditionType, EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { evenSizeWarning } from "../../types/cluster/even-size.ts";
+import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { relativeTime } from "../output.ts";
 
 const EXPIRY_WARNING_MS = 30 * 86_400_000;

@@ -1,4 +1,4 @@
-import type { ArchiveStatus } from "../../types/archive-schema.ts";
+import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { formatBytes, relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
 

@@ -1,7 +1,7 @@
 import type { Client } from "../../../server/client/client.ts";
 import { watchChanges } from "../../../server/client/watch-changes.ts";
 import { readPages, prefixRange, type KeyRange } from "../members/key-pages.ts";
-import { PrefixCounter, type PrefixUsage } from "./prefix-tally.ts";
+import { PrefixCounter, type PrefixUsage } from "./prefix-counter.ts";
 
 const COUNT_TIMEOUT_MS = 30_000;
 

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { NO_NODE } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
-import { readRange } from "../../mvcc/range-answer.ts";
+import { readRange } from "../../mvcc/range-wire-response.ts";
 import { AlarmType, RangeRequestSchema } from "../../proto/gen/rpc_pb.js";
 import type { Node } from "../../node/node.ts";
 import { pause } from "../../ports/pause.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../proto/gen/health_pb.js";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
-import type { ServingState } from "./serving.ts";
+import type { ServingState } from "./serving-state.ts";
 
 /** The standard gRPC health service (grpc.health.v1). It reports on the whole server, not on single services. */
 export function healthService(serving: ServingState): Implementation<typeof Health> {

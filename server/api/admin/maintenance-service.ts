@@ -28,8 +28,8 @@ import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { alarmName } from "./alarm-name.ts";
 import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
-import { drainWithTimeout } from "../patient-drain.ts";
-import type { ServingState } from "./serving.ts";
+import { drainWithTimeout } from "../drain-with-timeout.ts";
+import type { ServingState } from "./serving-state.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { write } from "../write.ts";
 

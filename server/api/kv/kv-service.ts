@@ -4,7 +4,7 @@ import { isReadOnly } from "../../apply/txn.ts";
 import type { Caller } from "../../auth/caller.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 import { readPoint } from "../../mvcc/point-read.ts";
-import { readRange } from "../../mvcc/range-answer.ts";
+import { readRange } from "../../mvcc/range-wire-response.ts";
 import type { Node } from "../../node/node.ts";
 import type {
   CompactionResponse,

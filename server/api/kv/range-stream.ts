@@ -2,8 +2,8 @@ import type { Caller } from "../../auth/caller.ts";
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
-import type { RangeWireResponse } from "../../mvcc/range-answer.ts";
-import { RangeChunks } from "../../mvcc/range-pieces.ts";
+import type { RangeWireResponse } from "../../mvcc/range-wire-response.ts";
+import { RangeChunks } from "../../mvcc/range-chunks.ts";
 import { StreamedRange } from "../../mvcc/streamed-range.ts";
 import type { Node } from "../../node/node.ts";
 import {
@@ -19,7 +19,7 @@ import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { completeHeader } from "../header.ts";
 import { checkRange } from "./kv-checks.ts";
-import { drainWithTimeout } from "../patient-drain.ts";
+import { drainWithTimeout } from "../drain-with-timeout.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 
 /** What two pieces take on their way: as records, and as messages. */

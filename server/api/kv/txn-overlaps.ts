@@ -1,6 +1,6 @@
 import { byteString, compareByteStrings, type ByteString } from "../../base/byte-string.ts";
 import { DomainError } from "../../base/domain-error.ts";
-import { KeyFingerprints } from "../../base/key-prints.ts";
+import { KeyFingerprints } from "../../base/key-fingerprints.ts";
 import { lowerBound } from "../../base/sorted-array.ts";
 import { sortInSlices } from "../../base/sort-in-slices.ts";
 import type { Slices } from "../../base/slices.ts";

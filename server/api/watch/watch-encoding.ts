@@ -1,7 +1,7 @@
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
-import type { SharedEncoding } from "../../proto/sharing-form.ts";
+import type { SharedEncoding } from "../../proto/shared-encoding.ts";
 import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../../proto/watch-codec.ts";
 import type { Node } from "../../node/node.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";

@@ -7,7 +7,7 @@ import type { StreamCall } from "../../rpc/service.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
-import { withPreviousValues } from "./watch-previous.ts";
+import { withPreviousValues } from "./previous-values.ts";
 
 /** Bytes of several revisions that go into one response. Many clients take no message above 4 MiB. */
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;

@@ -4,7 +4,7 @@ import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Access } from "../access.ts";
 import { refuseOnLearner } from "../refusals.ts";
-import { watchDenialReason } from "./watch-refusal.ts";
+import { watchDenialReason } from "./watch-denial-reason.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchStream } from "./watch-stream.ts";
 

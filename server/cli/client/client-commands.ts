@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { onlyArgument, requireUtf8, subcommand } from "../command-line.ts";
-import { argumentBytes } from "../raw-arguments.ts";
+import { argumentBytes } from "../io/raw-arguments.ts";
 import { clientOptions, type CommandOptions } from "./client-options.ts";
 import { addConnectionFlags, connectionFlags, isTrue } from "./connection-flags.ts";
 import type * as KeyRequests from "./key-requests.ts";

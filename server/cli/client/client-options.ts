@@ -5,7 +5,7 @@ import { Writable } from "node:stream";
 import type { ClientTls } from "../../client/client-tls.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import type { UserLogin } from "../../client/login.ts";
-import { parseDuration } from "../../config/duration.ts";
+import { parseDuration } from "../../config/values/duration.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { DEFAULT_ENDPOINT, isTrue, type ConnectionFlags } from "./connection-flags.ts";
 

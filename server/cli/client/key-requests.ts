@@ -1,10 +1,10 @@
 import { buffer } from "node:stream/consumers";
 import type { Client } from "../../client/client.ts";
-import { prefixEnd } from "../../client/key-range-end.ts";
+import { prefixEnd } from "../../client/prefix-end.ts";
 import { watchChanges } from "../../client/watch-changes.ts";
 import { Event_EventType } from "../../proto/gen/kv_pb.js";
 import { CommandError, ExitCode } from "../command-error.ts";
-import { StandardOutput } from "../standard-output.ts";
+import { StandardOutput } from "../io/standard-output.ts";
 import type { CommandOptions } from "./client-options.ts";
 import { DEFAULT_ENDPOINT } from "./connection-flags.ts";
 import { isTimeout, withClient } from "./with-client.ts";

@@ -9,7 +9,7 @@ import { withClient } from "../client/with-client.ts";
 import { CommandError } from "../command-error.ts";
 import { commandForUser } from "../own-command.ts";
 import { DevMember, type MemberAddress } from "./dev-member.ts";
-import { DEV_FOLDER_PREFIX } from "./end-with-parent.ts";
+import { DEV_FOLDER_PREFIX } from "./exit-with-parent.ts";
 
 const PORT_STEP = 10;
 

@@ -2,11 +2,11 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { flagVariableName } from "../../config/environment.ts";
+import { flagVariableName } from "../../config/sources/environment.ts";
 import { pause } from "../../timers/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { ownCommand } from "../own-command.ts";
-import { DEV_FOLDER_VARIABLE } from "./end-with-parent.ts";
+import { DEV_FOLDER_VARIABLE } from "./exit-with-parent.ts";
 
 const START_TIMEOUT_MS = 120_000;
 const POLL_MS = 50;

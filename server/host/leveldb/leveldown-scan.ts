@@ -1,5 +1,5 @@
 import type { LevelDownIterator } from "leveldown";
-import { ScanAbortedError } from "../../backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
 import type { StoreRange, StoreRow, StoreScan } from "../../backend/store.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";

@@ -2,7 +2,7 @@ import type { TLSSocket } from "node:tls";
 import type { CertificateVerifier } from "../x509/verifier.ts";
 import type { Certificate } from "../x509/certificate.ts";
 import { HandshakeScreen } from "./handshake-screen.ts";
-import { HandshakeInterceptor, type InterceptorOptions } from "./held-handshake.ts";
+import { HandshakeInterceptor, type InterceptorOptions } from "./handshake-interceptor.ts";
 import { recordDecrypter } from "./record-decrypter.ts";
 import { readPresentedChain } from "../x509/presented-chain.ts";
 

@@ -49,12 +49,16 @@ const MAX_CANDIDATES = 100;
 /** The rules of Go's crypto/x509, which differ from OpenSSL's: nothing is asked of the shown certificate's own key usage. */
 export const CHAIN_CHECKS: ChainChecks = {
   perCertificate: {
-    demands: checkCriticalExtensions,
-    dates: checkValidityPeriod,
-    authority: checkIsCA,
-    length: checkPathLength,
+    criticalExtensions: checkCriticalExtensions,
+    validityPeriod: checkValidityPeriod,
+    isCA: checkIsCA,
+    pathLength: checkPathLength,
   },
-  wholeChain: { signatures: checkSignatures, purpose: checkExtendedKeyUsage, names: checkChainNameConstraints },
+  wholeChain: {
+    signatures: checkSignatures,
+    extendedKeyUsage: checkExtendedKeyUsage,
+    nameConstraints: checkChainNameConstraints,
+  },
 };
 
 /**

@@ -3,7 +3,7 @@ import { getCACertificates } from "node:tls";
 import { verifyChain, type Purpose } from "./certificate-chain.ts";
 import { readCertificate, type Certificate } from "./certificate.ts";
 import { nodeClock } from "../node-clock.ts";
-import { trustSystemCAs } from "./system-authorities.ts";
+import { trustSystemCAs } from "./system-cas.ts";
 import type { ReloadingTlsMaterial, TlsMaterial } from "../tls/tls-material.ts";
 
 /**

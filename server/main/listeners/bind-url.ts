@@ -1,6 +1,6 @@
 import { statSync, unlinkSync } from "node:fs";
 import { connect } from "node:net";
-import type { ServerUrl } from "../../config/server-url.ts";
+import type { ServerUrl } from "../../config/values/server-url.ts";
 import { listenTarget } from "../../grpc/listen-target.ts";
 import type { SharedListener } from "../../grpc/shared-listener.ts";
 

@@ -1,10 +1,10 @@
 import type { Config } from "../../config/config.ts";
-import { isLoopback } from "../../config/member-local-address.ts";
+import { isLoopback } from "../../config/cluster/member-local-address.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { pause } from "../../ports/pause.ts";
 import type { PeerServer } from "./peer-server.ts";
 
-/** Longer than peers wait between two attempts (`transport/dial-gate`): at a closed port, and through proxies or names that were gone. */
+/** Longer than peers wait between two attempts (`transport/dial-backoff`): at a closed port, and through proxies or names that were gone. */
 const LOOPBACK_LISTEN_MS = 300;
 const LISTEN_MS = 1200;
 

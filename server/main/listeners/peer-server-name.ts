@@ -1,5 +1,5 @@
 import type { Config } from "../../config/config.ts";
-import { isTlsUrl } from "../../config/server-url.ts";
+import { isTlsUrl } from "../../config/values/server-url.ts";
 import type { PeerTls } from "../../transport/peer-client.ts";
 
 /**

@@ -12,7 +12,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { peerHttpHandler, type PeerHandler } from "../../transport/peer-http.ts";
 import { PeerNetwork } from "../../transport/peer-network.ts";
-import { KnownLogs } from "../../volume/known-logs.ts";
+import { KnownLogs } from "../../data-dir/safeguards/known-logs.ts";
 import { memberPeerHandler } from "../pod/member-endpoints.ts";
 import { PeerPort } from "./peer-port.ts";
 import { withServerName } from "./peer-server-name.ts";

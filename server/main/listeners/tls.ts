@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Config, TlsConfig } from "../../config/config.ts";
-import { isTlsUrl, type ServerUrl } from "../../config/server-url.ts";
+import { isTlsUrl, type ServerUrl } from "../../config/values/server-url.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
 import type { Logger } from "../../ports/logger.ts";

@@ -1,5 +1,5 @@
 import { KVORUM_VERSION } from "../../base/versions.ts";
-import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "../../volume/permit.ts";
+import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "../../data-dir/permits/permit.ts";
 import type { PeerHandler } from "../../transport/peer-http.ts";
 import { versionJson } from "../../transport/peer-json.ts";
 import type { IdentityResponse } from "./phase.ts";

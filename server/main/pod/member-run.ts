@@ -5,24 +5,24 @@ import type { ServiceAuth } from "../../api/services.ts";
 import type { Config } from "../../config/config.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../volume/bootstrap.ts";
-import { dataFolder, type DataFolder } from "../../volume/data-folder.ts";
-import { makeDurableFolder } from "../../volume/durable-folder.ts";
+import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
+import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import { makeDurableFolder } from "../../data-dir/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
-import type { OwnerFile, StartedOwner } from "../../volume/owner-file.ts";
+import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";
 import { pause } from "../../ports/pause.ts";
-import { isSamePermit, type Permit } from "../../volume/permit.ts";
-import { validatePermit, type PermitRecipient } from "../../volume/permit-refusal.ts";
-import { isSameMember, ownerMember } from "../../volume/permitted-member.ts";
-import { discardReplaced, finishReplacement, replaceData } from "../../volume/replacement.ts";
-import { discardData, readVolume, writeOwnerFile } from "../../volume/volume-files.ts";
+import { isSamePermit, type Permit } from "../../data-dir/permits/permit.ts";
+import { validatePermit, type PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
+import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
+import { discardReplaced, finishReplacement, replaceData } from "../../data-dir/restore/replacement.ts";
+import { discardData, readVolume, writeOwnerFile } from "../../data-dir/permits/volume-files.ts";
 import {
   adoptableOwner,
   hasPreparedRestore,
   decideVolumeAction,
   type VolumeContents,
   type VolumeState,
-} from "../../volume/volume.ts";
+} from "../../data-dir/permits/volume-verdict.ts";
 import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
 import type { DiskLock } from "../../ports/disk.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";

@@ -1,9 +1,9 @@
 import type { Config } from "../../config/config.ts";
-import type { InitialMember } from "../../config/initial-cluster.ts";
+import type { InitialMember } from "../../config/cluster/initial-cluster.ts";
 import { accepted, type Parsed } from "../../config/parsed.ts";
-import { parseServerUrls } from "../../config/server-url.ts";
-import type { OwnerFile } from "../../volume/owner-file.ts";
-import type { Permit } from "../../volume/permit.ts";
+import { parseServerUrls } from "../../config/values/server-url.ts";
+import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
+import type { Permit } from "../../data-dir/permits/permit.ts";
 
 /**
  * Derives a member's start configuration from its owner file. Only a New permit that has not led to a start yet

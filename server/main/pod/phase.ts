@@ -1,9 +1,9 @@
 import { hexId } from "../../base/ids.ts";
-import type { MemberIdentity } from "../../volume/bootstrap.ts";
+import type { MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../node/node.ts";
-import type { OwnerFile } from "../../volume/owner-file.ts";
-import { ownerMember } from "../../volume/permitted-member.ts";
-import type { Pod, VolumeState } from "../../volume/volume.ts";
+import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
+import { ownerMember } from "../../data-dir/permits/permitted-member.ts";
+import type { Pod, VolumeState } from "../../data-dir/permits/volume-verdict.ts";
 import type { SpaceReport } from "./space-report.ts";
 
 /** The lifecycle phase of an operator-managed member: waiting, starting or running. */

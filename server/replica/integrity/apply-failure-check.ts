@@ -4,7 +4,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { EntryOutcome, PeerCalls } from "../../ports/network.ts";
 import { pause } from "../../ports/pause.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 
 /** How long a peer may take to say what became of an entry, and how long it is left alone after that. */

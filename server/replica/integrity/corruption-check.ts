@@ -12,7 +12,7 @@ import type { Hashing } from "./hashing.ts";
 import type { Leadership } from "../leadership.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 
 /** How long a peer may take to hash its store. */
 const HASH_TIMEOUT_MS = 5000;

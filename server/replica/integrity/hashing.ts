@@ -1,15 +1,15 @@
 import { BUCKETS, bucketRange, splitBucketKey } from "../../backend/buckets.ts";
-import { retryAbortedScan } from "../../backend/scan-cut-error.ts";
+import { retryAbortedScan } from "../../backend/scan-aborted-error.ts";
 import type { StoreRange } from "../../backend/store.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
 import { encodeRevision } from "../../backend/revision.ts";
-import { NodeStats } from "../node-tallies.ts";
+import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../store/pins.ts";
 import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
-import { readAhead } from "../../volume/read-ahead.ts";
-import type { Replica } from "../../volume/replica.ts";
+import { readAhead } from "../../data-dir/store/read-ahead.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 

@@ -14,10 +14,10 @@ import {
   type ConfChangeV2,
 } from "../../proto/raft-message.ts";
 import type { Leadership } from "../leadership.ts";
-import { memberId } from "../../volume/member-id.ts";
+import { memberId } from "../../data-dir/bootstrap/member-id.ts";
 import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 
 /** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;

@@ -5,10 +5,10 @@ import type { Clock } from "../../ports/clock.ts";
 import type { PeerCalls } from "../../ports/network.ts";
 import type { Leadership } from "../leadership.ts";
 import type { MemberChanges } from "./member-changes.ts";
-import { NodeStats } from "../node-tallies.ts";
+import { NodeStats } from "../node-stats.ts";
 import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 
 /** How often the leader is looked for again. */
 const RETRY_MS = 100;

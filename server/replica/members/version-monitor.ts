@@ -7,7 +7,7 @@ import { formatStoredVersion, type MinorVersion } from "../../base/minor-version
 import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
 import type { Leadership } from "../leadership.ts";
 import type { Command } from "../command.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 
 /** How often the leader asks for everybody's version (etcd's monitorVersionInterval). */
 const MONITOR_MS = 4000;

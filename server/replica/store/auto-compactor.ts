@@ -4,7 +4,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Leadership } from "../leadership.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 
 /** Revision mode looks this often (etcd's revInterval). */
 const REVISION_CHECK_MS = 5 * 60 * 1000;

@@ -3,8 +3,8 @@ import { ALL_BUCKETS } from "../../backend/buckets.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { NodeStats } from "../node-tallies.ts";
-import type { Replica } from "../../volume/replica.ts";
+import { NodeStats } from "../node-stats.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 
 /** How long a failure is reported. The operator does not try again meanwhile. */

@@ -10,8 +10,8 @@ import type { Mvcc } from "../../mvcc/mvcc.ts";
 import type { TreeIndex } from "../../mvcc/tree-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { Replica } from "../../volume/replica.ts";
-import { headRow, pageKey, readSavedIndexHead, type SavedIndexHead } from "../../volume/saved-index.ts";
+import type { Replica } from "../../data-dir/replica.ts";
+import { headRow, pageKey, readSavedIndexHead, type SavedIndexHead } from "../../data-dir/store/saved-index.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 

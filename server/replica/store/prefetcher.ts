@@ -4,7 +4,7 @@ import type { Index } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
 import { tryFastDecodeEntry } from "../../proto/entry-codec.ts";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreReader } from "./store-reader.ts";
 
 /** Looking ahead decodes an entry a second time, so it covers a limited number of small entries. */

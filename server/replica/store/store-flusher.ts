@@ -4,9 +4,9 @@ import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { nextIteration } from "../../ports/pause.ts";
 import type { RecordTotals } from "../../snapshot/reserved-layout.ts";
-import { NodeStats } from "../node-tallies.ts";
+import { NodeStats } from "../node-stats.ts";
 import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 
 /**
  * Flushes the write buffer to the store in the background. Each flush is one atomic batch that holds a whole prefix of

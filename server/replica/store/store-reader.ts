@@ -8,7 +8,7 @@ import type { Pins } from "./pins.ts";
 import type { RecordFetcher } from "./record-fetcher.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** A group of reads that pins the store. They see the same data as long as they read at the same revision. */

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { bucketRange } from "../../backend/buckets.ts";
-import { retryAbortedScan, ScanAbortedError } from "../../backend/scan-cut-error.ts";
+import { retryAbortedScan, ScanAbortedError } from "../../backend/scan-aborted-error.ts";
 import { HistoryEvents } from "../../mvcc/history-events.ts";
 import { encodeRevision } from "../../backend/revision.ts";
 import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
@@ -10,7 +10,7 @@ import type { WatchTarget } from "../../mvcc/watch-target.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { Pins, Unpin } from "./pins.ts";
-import type { Replica } from "../../volume/replica.ts";
+import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { availableParallelism, cpus, loadavg, totalmem } from "node:os";
-import { shellQuote } from "../../../server/cli/shell-word.ts";
+import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import { NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Contender } from "./contender.ts";

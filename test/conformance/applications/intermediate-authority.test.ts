@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { CA_LIFETIME_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
-import { copyProvidedCA, isCopyOfProvidedCA } from "../../../operator/certificates/given-authority.ts";
+import { copyProvidedCA, isCopyOfProvidedCA } from "../../../operator/certificates/provided-ca.ts";
 import { secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { issueCertificate, type IssuedCertificate } from "../../../server/host/x509/issue-certificate.ts";
 import { etcdBinary } from "../../support/etcd-binaries.ts";

@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { hashKvOfFile } from "../../../server/cli/hash-kv-of-file.ts";
+import { hashKvOfFile } from "../../../server/cli/etcdutl/hash-kv-of-file.ts";
 import { ArchivedCluster, keyLines } from "../../support/archived-cluster.ts";
 import { run, startEtcd } from "../../support/etcd-binaries.ts";
 import { serverBinary } from "../../support/server-binary.ts";

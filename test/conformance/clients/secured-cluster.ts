@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "../../../server/client/client.ts";
-import { prefixEnd } from "../../../server/client/key-range-end.ts";
+import { prefixEnd } from "../../../server/client/prefix-end.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { Cluster } from "../../support/cluster.ts";
 import type { ServerBinary } from "../../support/server-binary.ts";

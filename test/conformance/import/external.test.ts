@@ -3,7 +3,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { backupUpload } from "../../../operator/backup/backup-upload-command.ts";
-import { withExternal } from "../../../operator/resources/external-access.ts";
+import { withExternal } from "../../../operator/resources/jobs/external-access.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { etcdBinary, startEtcd, startServer } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";

@@ -5,7 +5,7 @@ import { nodeClock } from "../../../server/host/node-clock.ts";
 import { selfSigned } from "../../../server/host/x509/self-signed.ts";
 import { clientTls } from "../../../server/host/tls/tls-files.ts";
 import { serverOptions } from "../../support/tls-port.ts";
-import { memberId } from "../../../server/volume/member-id.ts";
+import { memberId } from "../../../server/data-dir/bootstrap/member-id.ts";
 import { decodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";

@@ -1,5 +1,5 @@
-import type { EtcdBackupStatus } from "../../../operator/types/etcd-backup.ts";
-import type { EtcdRestoreStatus } from "../../../operator/types/etcd-restore.ts";
+import type { EtcdBackupStatus } from "../../../operator/types/backup/etcd-backup.ts";
+import type { EtcdRestoreStatus } from "../../../operator/types/restore/etcd-restore.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { TestCase } from "./test-case.ts";
 

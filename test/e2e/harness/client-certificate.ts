@@ -1,5 +1,5 @@
 import { certificateSecretName, clientServiceName } from "../../../operator/types/names.ts";
-import type { EtcdCluster } from "../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
 import { secretBytes } from "../../../operator/types/secret-bytes.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import type { Secret } from "./kube-objects.ts";

@@ -1,7 +1,7 @@
 import { hexId, parseHexId } from "../../../operator/types/hex-id.ts";
 import type { Condition } from "../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../operator/types/etcd-cluster.ts";
-import type { EtcdClusterStatus } from "../../../operator/types/etcd-cluster-status.ts";
+import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
+import type { EtcdClusterStatus } from "../../../operator/types/cluster/etcd-cluster-status.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { NamedClient } from "../observer/hash-members.ts";
 import type { Observer } from "../observer/observer.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
 import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
-import { kubeconfigPath } from "../../../tools/kubernetes/places.ts";
+import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
 import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
 import type { TestCase } from "./test-case.ts";
 

@@ -1,6 +1,6 @@
 import { LABELS } from "../../../operator/types/names.ts";
-import type { EtcdBackup } from "../../../operator/types/etcd-backup.ts";
-import type { EtcdCluster } from "../../../operator/types/etcd-cluster.ts";
+import type { EtcdBackup } from "../../../operator/types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
 import type { Claim, KubeEvent, List, Pod, Secret, StatefulSet } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";
 import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
-import { kubeconfigPath } from "../../../tools/kubernetes/places.ts";
+import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 /** Runs `kubectl kvorum` from the build, in the scenario's namespace. The PATH has kubectl, so it may have etcdctl too. */

@@ -1,4 +1,4 @@
-import type { EtcdClusterSpecInput } from "../../../operator/types/etcd-cluster-spec.ts";
+import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { kubectl, kubectlWithInput, loadS3Gateway } from "../../../tools/kubernetes/cluster.ts";
 import { s3Server } from "./s3-server.ts";

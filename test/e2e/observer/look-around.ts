@@ -1,4 +1,4 @@
-import type { EtcdCluster } from "../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import type { Client } from "../../../server/client/client.ts";
 import type { EtcdClients } from "../harness/etcd-clients.ts";

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { EtcdBackupStatus } from "../../../operator/types/etcd-backup.ts";
-import { addresses } from "../../../tools/kubernetes/places.ts";
+import type { EtcdBackupStatus } from "../../../operator/types/backup/etcd-backup.ts";
+import { addresses } from "../../../tools/kubernetes/layout.ts";
 import { AZURE_ACCOUNT, AZURE_CONTAINER, AZURE_KEY, startAzurite } from "../../support/azurite.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";

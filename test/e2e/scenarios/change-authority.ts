@@ -4,7 +4,7 @@ import { issueSecret } from "../../../operator/certificates/issue-secret.ts";
 import { ACTIVE_SINCE_KEY, secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import { CERTIFICATE_LIFETIME_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
-import { clusterCertificates } from "../../../operator/resources/cluster-certificates.ts";
+import { clusterCertificates } from "../../../operator/resources/tls/cluster-certificates.ts";
 import { memberSecretName } from "../../../operator/types/names.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { waitUntil } from "../../support/wait-until.ts";

@@ -1,4 +1,4 @@
-import type { EtcdBackupSchedule } from "../../../operator/types/etcd-backup-schedule.ts";
+import type { EtcdBackupSchedule } from "../../../operator/types/backup/etcd-backup-schedule.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 

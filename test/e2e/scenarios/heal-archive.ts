@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { DeleteObjectCommand, ListObjectsV2Command } from "@aws-sdk/client-s3";
 import { parseSegmentKey } from "../../../operator/backup/archive/segment-name.ts";
-import { nodeName } from "../../../tools/kubernetes/places.ts";
+import { nodeName } from "../../../tools/kubernetes/layout.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { condition } from "../harness/cluster-under-test.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";

@@ -1,4 +1,4 @@
-import type { EtcdRestore } from "../../../operator/types/etcd-restore.ts";
+import type { EtcdRestore } from "../../../operator/types/restore/etcd-restore.ts";
 import { finalBackupName } from "../../../operator/types/names.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { completed, verified } from "../harness/backup-ends.ts";

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { EtcdBackup } from "../../../operator/types/etcd-backup.ts";
+import type { EtcdBackup } from "../../../operator/types/backup/etcd-backup.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { condition } from "../harness/cluster-under-test.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import type { TlsMode } from "../../../operator/types/tls-schema.ts";
+import type { TlsMode } from "../../../operator/types/cluster-spec/tls-schema.ts";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { verified } from "../harness/backup-ends.ts";

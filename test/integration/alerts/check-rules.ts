@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLUSTER_REASONS } from "../../../operator/types/condition-reason.ts";
+import { CLUSTER_REASONS } from "../../../operator/types/cluster/condition-reason.ts";
 import { promtoolComplaint } from "../../support/prometheus.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { renderedChart, type RenderedChart, type Rule } from "./rendered-chart.ts";

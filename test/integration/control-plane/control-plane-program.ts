@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import { processIdentity } from "../../../tools/kubernetes/process-start.ts";
+import { processIdentity } from "../../../tools/kubernetes/process-identity.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
 

@@ -1,10 +1,10 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findLatestBackup } from "../../../operator/backup/find-latest.ts";
-import { StoreError } from "../../../operator/backup/object-store.ts";
+import { findLatestBackup } from "../../../operator/backup/operations/find-latest-backup.ts";
+import { StoreError } from "../../../operator/backup/store/object-store.ts";
 import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-prefix.ts";
-import { manifestKey } from "../../../operator/types/backup-layout.ts";
+import { manifestKey } from "../../../operator/types/backup/backup-layout.ts";
 import { ArchivedCluster } from "../../support/archived-cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 

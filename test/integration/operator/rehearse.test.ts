@@ -1,9 +1,9 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { verifyBackup } from "../../../operator/backup/verify-backup.ts";
-import { fetchedSnapshotPath } from "../../../operator/types/backup-layout.ts";
-import { parseJobResult } from "../../../operator/types/job-result.ts";
+import { verifyBackup } from "../../../operator/backup/operations/verify-backup.ts";
+import { fetchedSnapshotPath } from "../../../operator/types/backup/backup-layout.ts";
+import { parseJobResult } from "../../../operator/types/jobs/job-result.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { ArchivedCluster } from "../../support/archived-cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";

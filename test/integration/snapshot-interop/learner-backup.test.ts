@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { takeBackup } from "../../../operator/backup/take-backup.ts";
-import { VolumeStore } from "../../../operator/backup/volume-store.ts";
+import { takeBackup } from "../../../operator/backup/operations/take-backup.ts";
+import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";

@@ -1,5 +1,5 @@
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
-import type { InitialMember } from "../../../server/volume/bootstrap.ts";
+import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { LogFields } from "../../../server/ports/logger.ts";
 import { drawCircumstances, type Circumstances } from "./circumstances.ts";

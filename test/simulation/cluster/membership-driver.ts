@@ -1,7 +1,7 @@
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { Member } from "../../../server/cluster/member.ts";
-import type { InitialMember } from "../../../server/volume/bootstrap.ts";
+import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import type { MemberListChecker } from "./member-list-checker.ts";

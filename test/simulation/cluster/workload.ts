@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { DomainError } from "../../../server/base/domain-error.ts";
-import { readRange } from "../../../server/mvcc/range-answer.ts";
+import { readRange } from "../../../server/mvcc/range-wire-response.ts";
 import type { Revision } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { Outcome } from "../../../server/apply/outcome.ts";

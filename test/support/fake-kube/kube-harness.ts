@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection } from "../../../operator/kube/connection.ts";
-import type { ApiCallerOptions } from "../../../operator/kube/caller.ts";
+import type { ApiCallerOptions } from "../../../operator/kube/api-caller.ts";
 import { KubeClient } from "../../../operator/kube/kube-client.ts";
 import { ManualClock } from "../manual-clock.ts";
 import { waitUntil } from "../wait-until.ts";

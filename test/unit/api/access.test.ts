@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { Access, type TokenScheme } from "../../../server/api/access.ts";
 import { login } from "../../../server/api/admin/login.ts";
-import { watchDenialReason } from "../../../server/api/watch/watch-refusal.ts";
+import { watchDenialReason } from "../../../server/api/watch/watch-denial-reason.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../../../server/auth/caller.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Logins } from "../../../server/replica/logins.ts";

@@ -5,9 +5,9 @@ import { StateMachine } from "../../../server/apply/state-machine.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { ApplyEffects } from "../../../server/replica/fact-reactions.ts";
+import { ApplyEffects } from "../../../server/replica/apply-effects.ts";
 import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
-import { loadStore } from "../../../server/volume/load-store.ts";
+import { loadStore } from "../../../server/data-dir/store/load-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
 

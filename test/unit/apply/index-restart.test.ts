@@ -6,7 +6,7 @@ import { StoreFlusher } from "../../../server/replica/store/store-flusher.ts";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
 import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
-import { loadStore } from "../../../server/volume/load-store.ts";
+import { loadStore } from "../../../server/data-dir/store/load-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { silentLogger } from "../../support/peer-member.ts";

@@ -2,7 +2,7 @@ import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { dnsMembers, type DnsDiscoveryOptions, type NameResolver } from "../../../server/discovery/dns-members.ts";
-import { parseServerUrls } from "../../../server/config/server-url.ts";
+import { parseServerUrls } from "../../../server/config/values/server-url.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 
 type Records = Readonly<Record<string, readonly { readonly name: string; readonly port: number }[]>>;

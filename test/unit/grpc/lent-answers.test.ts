@@ -3,7 +3,7 @@ import { connect, type ClientHttp2Session } from "node:http2";
 import { createServer, connect as connectTcp, type AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { borrowBuffer } from "../../../server/base/lent-buffer.ts";
+import { borrowBuffer } from "../../../server/base/buffer-pool.ts";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { KV, type RangeRequest } from "../../../server/proto/gen/rpc_pb.js";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { RevisionKey } from "../../../server/backend/revision.ts";
 import { Doorkeeper } from "../../../server/mvcc/doorkeeper.ts";
 import { fetchRecords, type Fetching } from "../../../server/mvcc/fetching.ts";
-import { readRange } from "../../../server/mvcc/range-answer.ts";
+import { readRange } from "../../../server/mvcc/range-wire-response.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { TestMachine } from "../../support/test-machine.ts";

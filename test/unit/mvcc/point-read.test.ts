@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { readPoint } from "../../../server/mvcc/point-read.ts";
-import { readRange } from "../../../server/mvcc/range-answer.ts";
+import { readRange } from "../../../server/mvcc/range-wire-response.ts";
 import { RangeRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 

@@ -3,8 +3,8 @@ import { byteString } from "../../../server/base/byte-string.ts";
 import { FROM_NOW_ON } from "../../../server/client/watch-position.ts";
 import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import { WatchResponseSchema, type WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
-import { spanHas, type KeySpan } from "../../../server/proxy/key-span.ts";
-import type { WatchSink } from "../../../server/proxy/watch-ranges.ts";
+import { spanHas, type KeySpan } from "../../../server/proxy/keys/key-span.ts";
+import type { WatchSink } from "../../../server/proxy/watch/watch-ranges.ts";
 
 /** What has happened at a revision. */
 export interface Happened {

@@ -11,11 +11,11 @@ import {
   PutResponseSchema,
   TxnResponseSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { spanOf } from "../../../server/proxy/key-span.ts";
-import { leasingKv } from "../../../server/proxy/leasing-kv.ts";
-import type { SessionLeases } from "../../../server/proxy/session-leases.ts";
-import type { UpstreamKv } from "../../../server/proxy/upstream-kv.ts";
-import type { OpenWatch } from "../../../server/proxy/watch-ranges.ts";
+import { spanOf } from "../../../server/proxy/keys/key-span.ts";
+import { leasingKv } from "../../../server/proxy/leasing/leasing-kv.ts";
+import type { SessionLeases } from "../../../server/proxy/upstream/session-leases.ts";
+import type { UpstreamKv } from "../../../server/proxy/upstream/upstream-kv.ts";
+import type { OpenWatch } from "../../../server/proxy/watch/watch-ranges.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { ManualTiming } from "../../support/manual-timing.ts";
 import { TestMachine, bytes } from "../../support/test-machine.ts";

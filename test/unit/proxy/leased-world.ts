@@ -6,8 +6,8 @@ import {
   PutRequestSchema,
   RangeRequestSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { NO_ORIGIN } from "../../../server/proxy/upstream.ts";
-import type { UpstreamKv } from "../../../server/proxy/upstream-kv.ts";
+import { NO_ORIGIN } from "../../../server/proxy/upstream/upstream.ts";
+import type { UpstreamKv } from "../../../server/proxy/upstream/upstream-kv.ts";
 import { settled } from "../../support/manual-timing.ts";
 import { bytes, text } from "../../support/test-machine.ts";
 import { LeasedCluster, type Way } from "./leased-cluster.ts";

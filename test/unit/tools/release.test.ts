@@ -7,7 +7,7 @@ import { parseBaseImage, isPinned, pinBaseImage } from "../../../tools/release/p
 import { allCrds, checksums } from "../../../tools/release/release-files.ts";
 import { releaseNotes } from "../../../tools/release/release-notes.ts";
 import { validateRelease } from "../../../tools/release/release.ts";
-import { declaredVersions } from "../../../tools/release/stated-versions.ts";
+import { declaredVersions } from "../../../tools/release/declared-versions.ts";
 import type { Spdx } from "../../../tools/sbom.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 

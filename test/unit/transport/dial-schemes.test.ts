@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { parseServerUrls } from "../../../server/config/server-url.ts";
+import { parseServerUrls } from "../../../server/config/values/server-url.ts";
 import { clientTls, ServerTls } from "../../../server/host/tls/tls-files.ts";
 import { PeerPort } from "../../../server/main/listeners/peer-port.ts";
 import type { PeerSecurity } from "../../../server/transport/dial-schemes.ts";

@@ -3,12 +3,12 @@ import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
 import { keyOf } from "../../../kube/object-key.ts";
 import type { Authentication } from "../../../plan/cluster/observation.ts";
 import { findCondition } from "../../../types/condition.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes, desiredTls } from "../../tls/observe-tls.ts";
-import type { ExpiringCache } from "../../recent-answers.ts";
+import type { ExpiringCache } from "../../expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 
 /** So long an answer counts that agrees with the spec. Each costs the members an entry of their log. */

@@ -1,10 +1,10 @@
 import type { Claim } from "../../../plan/cluster/observation.ts";
 import type { Expansion } from "../../../plan/cluster/storage/claim-state.ts";
-import { desiredVolumeSize } from "../../../resources/volume-size.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { desiredVolumeSize } from "../../../resources/storage/volume-size.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS } from "../../../types/names.ts";
-import { quantityValue } from "../../../types/quantity.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { observedClaim, type ClusterObjects, type StoredClaim } from "../cluster-objects.ts";
 import { objectEvents, type StoredEvent } from "./object-events.ts";
 import { claimRenewal } from "./observe-storage.ts";

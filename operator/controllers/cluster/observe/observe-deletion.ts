@@ -2,9 +2,9 @@ import { serviceKind, statefulSetKind } from "../../../kube/kinds.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import type { Deletion, DeletionBackup } from "../../../plan/cluster/observation.ts";
 import { findCondition } from "../../../types/condition.ts";
-import type { EtcdBackup } from "../../../types/etcd-backup.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { isUnreadableReason } from "../../../types/job-error-code.ts";
+import type { EtcdBackup } from "../../../types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { isUnreadableReason } from "../../../types/jobs/job-error-code.ts";
 import {
   comparisonBackupName,
   finalBackupName,
@@ -14,7 +14,7 @@ import {
   statefulSetName,
 } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { isOwnerless } from "../../own-object.ts";
 
 /** Observes a cluster's deletion: its policy and the progress of its final backup. Undefined if it is not deleted. */

@@ -1,9 +1,9 @@
 import type { MemberLimits, Observation, Pod, StatefulSet } from "../../../plan/cluster/observation.ts";
-import { quotaBytes, quotaFromCommand } from "../../../resources/server-arguments.ts";
-import type { TemplateChange } from "../../../resources/template-change.ts";
-import { wasBootstrapped } from "../../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { quantityValue } from "../../../types/quantity.ts";
+import { quotaBytes, quotaFromCommand } from "../../../resources/pod/server-arguments.ts";
+import type { TemplateChange } from "../../../resources/workload/template-change.ts";
+import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
 
 /** The limits on the members' data in the StatefulSet's pod template, and in the one that the spec asks for. */

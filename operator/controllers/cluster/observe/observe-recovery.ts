@@ -1,14 +1,14 @@
 import { keyText } from "../../../kube/object-key.ts";
 import type { Recovery, SurvivorBackup } from "../../../plan/cluster/observation.ts";
-import { recoveryId } from "../../../resources/recovery-id.ts";
-import { survivorBackup } from "../../../resources/requested-backup.ts";
+import { recoveryId } from "../../../resources/backup/recovery-id.ts";
+import { survivorBackup } from "../../../resources/backup/requested-backup.ts";
 import { findCondition } from "../../../types/condition.ts";
-import type { EtcdBackup } from "../../../types/etcd-backup.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { isUnreadableReason } from "../../../types/job-error-code.ts";
+import type { EtcdBackup } from "../../../types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { isUnreadableReason } from "../../../types/jobs/job-error-code.ts";
 import { podName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
 /** Observes the recovery that `spec.recovery` requests, and the progress of its backups. */
 export function observeRecovery(

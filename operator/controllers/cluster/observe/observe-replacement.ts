@@ -1,11 +1,11 @@
 import { keyOf } from "../../../kube/object-key.ts";
 import type { Replacement } from "../../../plan/cluster/observation.ts";
-import { recoveryId } from "../../../resources/recovery-id.ts";
-import { incarnationAfterRestore, incarnationOf } from "../../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import type { EtcdRestore } from "../../../types/etcd-restore.ts";
+import { recoveryId } from "../../../resources/backup/recovery-id.ts";
+import { incarnationAfterRestore, incarnationOf } from "../../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import type { EtcdRestore } from "../../../types/restore/etcd-restore.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
 /** Observes whether a restore in place is requested or in progress for the cluster. Undefined if it is neither. */
 export function observeReplacement(

@@ -1,13 +1,13 @@
 import { keyOf, keyText } from "../../../kube/object-key.ts";
 import type { JobOutcome } from "../../../plan/backup/job-outcome.ts";
 import type { SeedRestore } from "../../../plan/cluster/observation.ts";
-import { belongsToIncarnation } from "../../../resources/pod-template.ts";
-import { incarnationOf } from "../../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { belongsToIncarnation } from "../../../resources/pod/pod-template.ts";
+import { incarnationOf } from "../../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { restoreJobName } from "../../../types/names.ts";
-import { seedSnapshot } from "../../../types/seed-snapshot.ts";
+import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { observeJob } from "../../observe-job.ts";
 

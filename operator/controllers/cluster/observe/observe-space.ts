@@ -1,7 +1,7 @@
 import type { Cluster } from "../../../plan/cluster/observation.ts";
-import { wasBootstrapped } from "../../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import type { DefragmentMode } from "../../../types/maintenance-schema.ts";
+import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import type { DefragmentMode } from "../../../types/cluster-spec/maintenance-schema.ts";
 
 /** The settings that decide how the operator keeps a cluster within its quota. */
 export function spaceSettings(

@@ -1,9 +1,9 @@
 import type { Claim, Cluster, StatefulSet } from "../../../plan/cluster/observation.ts";
-import { quotaBytes } from "../../../resources/server-arguments.ts";
-import { isSuperseded, isTemplateOutdated, renewalCause } from "../../../resources/volume-renewal.ts";
-import { grownQuotaBytes, renewsVolumes, desiredVolumeSize } from "../../../resources/volume-size.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { quantityValue } from "../../../types/quantity.ts";
+import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
+import { isSuperseded, isTemplateOutdated, renewalCause } from "../../../resources/storage/volume-renewal.ts";
+import { grownQuotaBytes, renewsVolumes, desiredVolumeSize } from "../../../resources/storage/volume-size.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim } from "../cluster-objects.ts";
 
 /** The settings that decide whether and how the operator replaces the cluster's volumes. */

@@ -8,10 +8,10 @@ import { listMembers } from "../../../etcd/member-operations.ts";
 import { namespaceUrl } from "../../../etcd/namespace-url.ts";
 import type { Member, Pod } from "../../../plan/cluster/observation.ts";
 import type { SourceMember, TakeOver } from "../../../plan/cluster/takeover/observed-takeover.ts";
-import { quotaBytes } from "../../../resources/server-arguments.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { isTakingOver, type TakeOverSpec } from "../../../types/takeover-schema.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { isTakingOver, type TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { externalSecret } from "../../external-secret.ts";
 import { observedMembers } from "./probe-members.ts";
 

@@ -1,12 +1,16 @@
 import { keyOf } from "../../../kube/object-key.ts";
 import type { FleetCluster, Upgrade } from "../../../plan/cluster/lifecycle/upgrade.ts";
-import { templateChange, type ExistingStatefulSet, type TemplateChange } from "../../../resources/template-change.ts";
-import { isFromTemplate } from "../../../resources/template-hash.ts";
+import {
+  templateChange,
+  type ExistingStatefulSet,
+  type TemplateChange,
+} from "../../../resources/workload/template-change.ts";
+import { isFromTemplate } from "../../../resources/workload/template-hash.ts";
 import { findCondition, isTrue } from "../../../types/condition.ts";
-import type { ClusterReason } from "../../../types/condition-reason.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { grantedBytes } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
 

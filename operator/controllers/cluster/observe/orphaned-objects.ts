@@ -14,13 +14,13 @@ import {
 import type { KubeObject } from "../../../kube/kube-object.ts";
 import { keyOf } from "../../../kube/object-key.ts";
 import type { ResourceKind } from "../../../kube/resource-kind.ts";
-import { belongsToCluster } from "../../../resources/pod-template.ts";
-import { ownerReference } from "../../../resources/written-meta.ts";
-import { MAX_REPLICAS } from "../../../types/etcd-cluster-spec.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { belongsToCluster } from "../../../resources/pod/pod-template.ts";
+import { ownerReference } from "../../../resources/owned-metadata.ts";
+import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { clusterSecretNames, statefulSetName } from "../../../types/names.ts";
 import { clusterObjects } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { isOwnerless } from "../../own-object.ts";
 

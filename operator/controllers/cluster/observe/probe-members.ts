@@ -3,11 +3,11 @@ import { fetchIdentity, type Identity } from "../../../etcd/identity.ts";
 import { memberHealth, type MemberHealth } from "../../../etcd/member-health.ts";
 import { listMembers, type EtcdMember } from "../../../etcd/member-operations.ts";
 import type { Member, Process, Waiting } from "../../../plan/cluster/observation.ts";
-import { podTlsMode } from "../../../resources/tls-mode.ts";
+import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../types/names.ts";
 import type { StoredPod } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
 /** The pod's client URL, built from its IP address. Undefined while it has no address. */
 export function clientEndpoint(pod: StoredPod): string | undefined {

@@ -2,10 +2,10 @@ import { claimKind, podKind } from "../../../kube/kinds.ts";
 import type { KubeClient } from "../../../kube/kube-client.ts";
 import { replacementRefusal, type QuotaUsage } from "../../../kube/replacement-refusal.ts";
 import type { Claim, Observation, Pod } from "../../../plan/cluster/observation.ts";
-import { DATA_VOLUME, memberClaim } from "../../../resources/member-claim.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { DATA_VOLUME, memberClaim } from "../../../resources/storage/member-claim.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { claimName } from "../../../types/names.ts";
-import { quantityValue } from "../../../types/quantity.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
 
 /**

@@ -3,14 +3,14 @@ import type { Permit } from "../../../etcd/permit.ts";
 import { isProbedExternal } from "../../../plan/cluster/member-pod.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import type { GrantAdopt, GrantJoin, GrantSeed } from "../../../plan/cluster/step.ts";
-import { incarnationOf } from "../../../types/cluster-life.ts";
+import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import { timestamp } from "../../../types/condition.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { ordinalOfPod, peerUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import { clusterPeers } from "../cluster-clients.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { peerEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
 

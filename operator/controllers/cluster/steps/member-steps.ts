@@ -21,10 +21,10 @@ import type {
   RemoveMember,
   StartReplace,
 } from "../../../plan/cluster/step.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { peerUrl } from "../../../types/names.ts";
 import { clusterClients } from "../cluster-clients.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { clientEndpoint } from "../observe/probe-members.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { StepError } from "./step-error.ts";

@@ -17,12 +17,12 @@ import type {
   DeleteBackup,
   TakeObjects,
 } from "../../../plan/cluster/step.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { FINALIZERS, LABELS } from "../../../types/names.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { FormerObjectError } from "../../foreign-object-error.ts";
-import { podFailureReason } from "../../kubelet-trouble.ts";
+import { podFailureReason } from "../../pod-failure-reason.ts";
 import { orphanedObjects } from "../observe/orphaned-objects.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";

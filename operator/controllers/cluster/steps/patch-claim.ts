@@ -1,6 +1,6 @@
 import { claimKind } from "../../../kube/kinds.ts";
 import type { StoredClaim } from "../cluster-objects.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 
 /**

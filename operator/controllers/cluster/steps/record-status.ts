@@ -1,8 +1,8 @@
 import { patchStatus } from "../../../kube/patch-status.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
 /**
  * Writes part of a cluster's status, with the resourceVersion that the decision was based on as a precondition. If the

@@ -10,14 +10,14 @@ import type {
   DeleteRestoreJob,
   MarkFilled,
 } from "../../../plan/cluster/step.ts";
-import { memberClaim } from "../../../resources/member-claim.ts";
-import { restoreJob } from "../../../resources/restore-job.ts";
-import { incarnationOf } from "../../../types/cluster-life.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { memberClaim } from "../../../resources/storage/member-claim.ts";
+import { restoreJob } from "../../../resources/restore/restore-job.ts";
+import { incarnationOf } from "../../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, FIELD_MANAGER, LABELS } from "../../../types/names.ts";
-import { seedSnapshot } from "../../../types/seed-snapshot.ts";
+import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
-import type { ControllerDependencies } from "../../controller-world.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { createJob } from "../../create-job.ts";
 import { ForeignObjectError } from "../../foreign-object-error.ts";
 import { recordStatus } from "./record-status.ts";

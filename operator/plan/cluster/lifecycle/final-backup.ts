@@ -1,4 +1,4 @@
-import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../../../types/job-deadline.ts";
+import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../../../types/jobs/job-deadline.ts";
 import { claimName } from "../../../types/names.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";

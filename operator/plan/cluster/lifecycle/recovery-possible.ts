@@ -1,4 +1,4 @@
-import type { ClusterReason } from "../../../types/condition-reason.ts";
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { Decision } from "../decision.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";

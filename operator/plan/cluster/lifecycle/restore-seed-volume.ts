@@ -1,4 +1,4 @@
-import { needsManualIntervention } from "../../../types/job-error-code.ts";
+import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { backUpVolumes } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";

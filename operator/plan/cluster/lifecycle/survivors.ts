@@ -1,4 +1,4 @@
-import type { RunningMember } from "../../../types/running-member.ts";
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
 /** The pod of a running member, which can provide a snapshot even without a quorum. */

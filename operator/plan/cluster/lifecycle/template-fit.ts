@@ -1,5 +1,5 @@
-import { RESTARTS_DELAYED_TEXT } from "../../../types/condition-reason.ts";
-import { quantityValue } from "../../../types/quantity.ts";
+import { RESTARTS_DELAYED_TEXT } from "../../../types/cluster/condition-reason.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import type { MemberLimits, Observation } from "../observation.ts";

@@ -1,4 +1,4 @@
-import { quantityValue } from "../../../types/quantity.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { Claim, Observation } from "../observation.ts";
 import { LOW_SPACE_SHARE, shareInUse, sizedVoters, sizeText } from "./member-space.ts";
 

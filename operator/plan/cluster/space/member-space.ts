@@ -1,4 +1,4 @@
-import type { RunningMember } from "../../../types/running-member.ts";
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
 /** The share of the quota from which the operator warns, defragments and grows the volumes. */

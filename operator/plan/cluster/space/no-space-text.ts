@@ -1,4 +1,4 @@
-import type { MemberSpace } from "../../../types/running-member.ts";
+import type { MemberSpace } from "../../../types/cluster/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
 /** Names the cause of a NOSPACE alarm that the pod `full` reports, and the remedy. */

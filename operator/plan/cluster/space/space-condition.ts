@@ -1,4 +1,4 @@
-import type { ClusterReason } from "../../../types/condition-reason.ts";
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { isTrue, type Condition, type ConditionUpdate } from "../../../types/condition.ts";
 import type { Observation } from "../observation.ts";
 import { canStillGrow } from "./auto-grow.ts";

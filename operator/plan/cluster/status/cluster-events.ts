@@ -1,7 +1,7 @@
 import { findCondition } from "../../../types/condition.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import type { EtcdClusterStatus, MemberStatus } from "../../../types/etcd-cluster-status.ts";
-import { evenSizeWarning } from "../../../types/even-size.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import type { EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
+import { evenSizeWarning } from "../../../types/cluster/even-size.ts";
 import type { EventReason } from "../../../types/event-reason.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";

@@ -1,9 +1,9 @@
-import type { ClusterReason } from "../../../types/condition-reason.ts";
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { setCondition, timestamp, type ConditionUpdate } from "../../../types/condition.ts";
-import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/etcd-cluster-status.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { clientUrl, hostUrl, memberSelector, podName, formatLabelSelector } from "../../../types/names.ts";
-import { RUNBOOKS } from "../../../types/runbook.ts";
+import { RUNBOOKS } from "../../../types/cluster/runbook.ts";
 import { truncateMessage } from "../../backup/status-message.ts";
 import type { BackupReadiness } from "../../backup/backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";

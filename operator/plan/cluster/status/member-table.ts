@@ -1,5 +1,5 @@
 import { timestamp } from "../../../types/condition.ts";
-import type { MemberStatus } from "../../../types/etcd-cluster-status.ts";
+import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { podName } from "../../../types/names.ts";
 import {
   unhealthyPodMessage,

@@ -1,7 +1,7 @@
 import { claimName, podName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { templateTooSmall } from "../lifecycle/template-fit.ts";
-import { waitForPrecedingUpgrade } from "../lifecycle/upgrade-turn.ts";
+import { waitForPrecedingUpgrade } from "../lifecycle/upgrade-order.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { isDraining } from "../membership/leave.ts";

@@ -1,6 +1,6 @@
 import type { Decision } from "../decision.ts";
 import { templateTooSmall } from "../lifecycle/template-fit.ts";
-import { precedingUpgrade } from "../lifecycle/upgrade-turn.ts";
+import { precedingUpgrade } from "../lifecycle/upgrade-order.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { QuorateObservation } from "../quorum.ts";

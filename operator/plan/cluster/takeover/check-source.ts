@@ -1,4 +1,4 @@
-import { MAX_REPLICAS } from "../../../types/etcd-cluster-spec.ts";
+import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import { ordinalOfPod } from "../../../types/names.ts";
 import { isAtLeast } from "../../../types/version-order.ts";
 import type { Decision } from "../decision.ts";

@@ -1,5 +1,5 @@
 import type { HexId } from "../../../types/hex-id.ts";
-import type { TakeOverSpec } from "../../../types/takeover-schema.ts";
+import type { TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.ts";
 
 /** A takeover that `spec.bootstrap.takeOver` asks for and that has not finished. The etcd that it joins is the source. */
 export interface TakeOver {

@@ -1,5 +1,5 @@
 import { Client } from "../../../../server/client/client.ts";
-import { prefixEnd } from "../../../../server/client/key-range-end.ts";
+import { prefixEnd } from "../../../../server/client/prefix-end.ts";
 import { Permission_Type as Type } from "../../../../server/proto/gen/auth_pb.js";
 import type { CertificateFiles } from "../../../support/certificates.ts";
 import { bytes } from "../../../support/etcd-client.ts";

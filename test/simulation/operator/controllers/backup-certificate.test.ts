@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { EtcdBackup } from "../../../../operator/types/etcd-backup.ts";
+import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
 import { etcdBackup } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";

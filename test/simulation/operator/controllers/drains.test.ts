@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
+import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";

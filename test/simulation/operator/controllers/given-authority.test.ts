@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
 import { secretCertificate, secretTrustedCAs, type SecretData } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
+import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";

@@ -1,7 +1,7 @@
 import { findCondition, isTrue } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { LABELS, MEMBER_COMPONENT } from "../../../../operator/types/names.ts";
-import { quantityValue } from "../../../../operator/types/quantity.ts";
+import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
 import { Breach } from "./simulated-raft.ts";

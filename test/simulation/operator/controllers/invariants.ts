@@ -1,6 +1,6 @@
 import { isTrue } from "../../../../operator/types/condition.ts";
-import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { ordinalOfPeerUrl } from "../../../../operator/types/names.ts";
 import type { Simulation } from "./simulation.ts";
 import { Breach } from "./simulated-raft.ts";

@@ -1,6 +1,6 @@
-import { podEtcdRelease } from "../../../../operator/resources/etcd-release.ts";
+import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
 import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.ts";
-import { quantityValue } from "../../../../operator/types/quantity.ts";
+import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { flagOf, SimulatedJobs } from "./simulated-jobs.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { BAD_IMAGE } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
 import { SITUATIONS } from "./situations.ts";

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { restoreProgress } from "../../../../operator/plugin/commands/restore.ts";
 import { findProblems } from "../../../../operator/plugin/status/problems.ts";
-import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
+import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { findCondition, timestamp } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";

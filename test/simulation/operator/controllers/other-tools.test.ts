@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdBackup } from "../../../../operator/types/etcd-backup.ts";
-import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-cluster-spec.ts";
-import type { EtcdRestore } from "../../../../operator/types/etcd-restore.ts";
+import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
+import type { EtcdClusterSpecInput } from "../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restore.ts";
 import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.ts";
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { collectEvents, copyOf, deleteWith, recreateAll, type Cascade } from "./other-tools.ts";

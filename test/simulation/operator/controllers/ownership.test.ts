@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { podDisruptionBudget } from "../../../../operator/resources/pod-disruption-budget.ts";
-import { serviceAccount } from "../../../../operator/resources/service-account.ts";
-import { statefulSet } from "../../../../operator/resources/stateful-set.ts";
+import { podDisruptionBudget } from "../../../../operator/resources/workload/pod-disruption-budget.ts";
+import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
+import { statefulSet } from "../../../../operator/resources/workload/stateful-set.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";

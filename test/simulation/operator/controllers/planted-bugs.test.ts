@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { recordStatus as recordForReal } from "../../../../operator/controllers/cluster/steps/record-status.ts";
-import type { scheduledBackup as scheduledForReal } from "../../../../operator/resources/requested-backup.ts";
+import type { scheduledBackup as scheduledForReal } from "../../../../operator/resources/backup/requested-backup.ts";
 import { course, killedAtEach } from "./course.ts";
 import { SITUATIONS } from "./situations.ts";
 
@@ -13,7 +13,7 @@ vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async
       recordStatus(world, cluster, part.seed ? { ...part, seed: { ...part.seed, started: true } } : part),
   };
 });
-vi.mock("../../../../operator/resources/requested-backup.ts", async (original) => {
+vi.mock("../../../../operator/resources/backup/requested-backup.ts", async (original) => {
   const { finalBackup, scheduledBackup } = await original<{
     finalBackup: unknown;
     scheduledBackup: typeof scheduledForReal;

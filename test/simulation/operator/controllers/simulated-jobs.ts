@@ -1,5 +1,5 @@
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
-import type { JobResult } from "../../../../operator/types/job-result.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
+import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { uploadResult } from "../../../support/upload-result.ts";

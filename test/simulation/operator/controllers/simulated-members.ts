@@ -1,4 +1,4 @@
-import type { EtcdRelease } from "../../../../operator/resources/etcd-release.ts";
+import type { EtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
 import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
 import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
 import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";

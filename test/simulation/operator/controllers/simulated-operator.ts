@@ -1,4 +1,4 @@
-import type { ControllerDependencies } from "../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../operator/controllers/controller-dependencies.ts";
 import { externalSamples } from "../../../../operator/controllers/backup/backup-sample.ts";
 import { EtcdBackupController } from "../../../../operator/controllers/backup/etcd-backup-controller.ts";
 import { EtcdBackupScheduleController } from "../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
@@ -8,7 +8,7 @@ import { EtcdUserController } from "../../../../operator/controllers/user/etcd-u
 import { Informers } from "../../../../operator/controllers/informers.ts";
 import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
-import { PodVersionCache } from "../../../../operator/etcd/release-memory.ts";
+import { PodVersionCache } from "../../../../operator/etcd/pod-version-cache.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";

@@ -4,7 +4,7 @@ import { setFailpointListener } from "../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../operator/config/failpoints.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
 import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { requireChartRole } from "../../../support/chart-role.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";

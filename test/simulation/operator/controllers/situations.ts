@@ -1,9 +1,9 @@
-import type { EtcdBackup } from "../../../../operator/types/etcd-backup.ts";
-import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-cluster-spec.ts";
-import type { EtcdRestore } from "../../../../operator/types/etcd-restore.ts";
-import type { EtcdUser } from "../../../../operator/types/etcd-user.ts";
+import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
+import type { EtcdClusterSpecInput } from "../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restore.ts";
+import type { EtcdUser } from "../../../../operator/types/user/etcd-user.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { incarnationOf } from "../../../../operator/types/cluster-life.ts";
+import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import {
   BUCKET,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { podTlsMode } from "../../../../operator/resources/tls-mode.ts";
+import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";

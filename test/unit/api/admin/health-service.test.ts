@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { healthService } from "../../../../server/api/admin/health-service.ts";
-import { ServingState } from "../../../../server/api/admin/serving.ts";
+import { ServingState } from "../../../../server/api/admin/serving-state.ts";
 import {
   HealthCheckResponse_ServingStatus as ServingStatus,
   type HealthCheckRequest,

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { WatchStream } from "../../../../server/api/watch/watch-stream.ts";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
 import { Fifo } from "../../../../server/base/fifo.ts";
-import { NodeStats } from "../../../../server/replica/node-tallies.ts";
+import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import type { WatchSink } from "../../../../server/replica/store/watchers.ts";

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { measuredDisk } from "../../../../server/host/disk/measured-disk.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import { NodeStats } from "../../../../server/replica/node-tallies.ts";
+import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 test("writes and syncs of the log's segments are measured, other files are not", async () => {

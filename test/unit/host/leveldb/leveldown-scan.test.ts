@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { KEY_PREFIX } from "../../../../server/backend/buckets.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
-import { ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../../server/backend/store.ts";
 import type { LeveldownScan } from "../../../../server/host/leveldb/leveldown-scan.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "vitest";
 import { PeerPort } from "../../../../server/main/listeners/peer-port.ts";
-import { parseServerUrl } from "../../../../server/config/server-url.ts";
+import { parseServerUrl } from "../../../../server/config/values/server-url.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { strictGuard } from "../../../support/strict-guard.ts";

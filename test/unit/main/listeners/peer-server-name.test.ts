@@ -3,7 +3,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { peerServerName, withServerName } from "../../../../server/main/listeners/peer-server-name.ts";
-import { parseInitialCluster } from "../../../../server/config/initial-cluster.ts";
+import { parseInitialCluster } from "../../../../server/config/cluster/initial-cluster.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
 import { PeerClient } from "../../../../server/transport/peer-client.ts";
 import { TestAuthority } from "../../../support/certificates.ts";

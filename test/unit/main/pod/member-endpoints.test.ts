@@ -8,9 +8,9 @@ import {
 } from "../../../../server/main/pod/member-endpoints.ts";
 import { guardRequests } from "../../../../server/grpc/guarded-requests.ts";
 import type { PeerHandler } from "../../../../server/transport/peer-http.ts";
-import { permitJson, type Permit } from "../../../../server/volume/permit.ts";
+import { permitJson, type Permit } from "../../../../server/data-dir/permits/permit.ts";
 import { strictGuard } from "../../../support/strict-guard.ts";
-import { NEW, TAKER } from "../../volume/permit-table.ts";
+import { NEW, TAKER } from "../../data-dir/permit-table.ts";
 
 const { podName, podUid, clusterUid } = TAKER;
 const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty", message: "waits" } as const;

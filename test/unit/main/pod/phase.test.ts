@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { identityResponse, type Phase } from "../../../../server/main/pod/phase.ts";
 import type { Node } from "../../../../server/node/node.ts";
-import { permittedMember } from "../../../../server/volume/permitted-member.ts";
+import { permittedMember } from "../../../../server/data-dir/permits/permitted-member.ts";
 import { hexId } from "../../../../server/base/ids.ts";
-import { JOIN, NEW, RAN_HERE, TAKER } from "../../volume/permit-table.ts";
+import { JOIN, NEW, RAN_HERE, TAKER } from "../../data-dir/permit-table.ts";
 
 const POD = { podName: "x-0", podUid: "p1", clusterUid: "u" };
 const founder = permittedMember(NEW);

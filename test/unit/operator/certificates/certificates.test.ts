@@ -7,9 +7,9 @@ import {
   copyProvidedCA,
   validateProvidedCA,
   isCopyOfProvidedCA,
-} from "../../../../operator/certificates/given-authority.ts";
+} from "../../../../operator/certificates/provided-ca.ts";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { evaluateCertificate } from "../../../../operator/certificates/judge-certificate.ts";
+import { evaluateCertificate } from "../../../../operator/certificates/evaluate-certificate.ts";
 import {
   secretCertificate,
   secretData,
@@ -17,7 +17,10 @@ import {
   secretTrustedCAs,
   type SecretData,
 } from "../../../../operator/certificates/secret-data.ts";
-import { clusterCertificates, type DesiredCertificate } from "../../../../operator/resources/cluster-certificates.ts";
+import {
+  clusterCertificates,
+  type DesiredCertificate,
+} from "../../../../operator/resources/tls/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../../../operator/types/names.ts";
 import { issueCertificate, type CertificateRequest } from "../../../../server/host/x509/issue-certificate.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";

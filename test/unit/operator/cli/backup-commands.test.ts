@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { manifestKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
-import { parseJobResult, type JobResult } from "../../../../operator/types/job-result.ts";
+import { manifestKey, snapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
+import { parseJobResult, type JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { operatorMain } from "../../../../operator/cli/operator-command.ts";
 import {
   backupCommand,
@@ -12,11 +12,11 @@ import {
   findCommand,
   restoreCommand,
   type BackupTask,
-} from "../../../../operator/resources/backup-commands.ts";
-import { restoreJob } from "../../../../operator/resources/restore-job.ts";
-import { storeAccess, type StoreAccess } from "../../../../operator/resources/store-access.ts";
-import type { EtcdBackupStore } from "../../../../operator/types/etcd-backup-store.ts";
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+} from "../../../../operator/resources/jobs/backup-commands.ts";
+import { restoreJob } from "../../../../operator/resources/restore/restore-job.ts";
+import { storeAccess, type StoreAccess } from "../../../../operator/resources/jobs/store-access.ts";
+import type { EtcdBackupStore } from "../../../../operator/types/store/etcd-backup-store.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { fakeEtcd } from "../../../support/fake-etcd.ts";
 import { fakeS3, type FakeS3 } from "../../../support/fake-s3.ts";
 import { goldenFile } from "../../../support/golden.ts";

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { changeAccount, readAccount } from "../../../../operator/etcd/accounts.ts";
 import { disableAuth, enableAuth, isAuthEnabled } from "../../../../operator/etcd/authentication.ts";
 import { keyPermissions } from "../../../../operator/etcd/key-permissions.ts";
-import type { AccountChange } from "../../../../operator/types/user-account.ts";
+import type { AccountChange } from "../../../../operator/types/user/user-account.ts";
 import { AuthStore } from "../../../../server/auth/auth-store.ts";
 import { WriteBuffer } from "../../../../server/backend/write-buffer.ts";
 import { Client } from "../../../../server/client/client.ts";

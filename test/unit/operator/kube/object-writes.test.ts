@@ -7,7 +7,7 @@ import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
 import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
 import { patchStatus } from "../../../../operator/kube/patch-status.ts";
 import { setFinalizer } from "../../../../operator/kube/set-finalizer.ts";
-import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
 
 type Pod = NonNullable<(typeof podKind)["objects"]>;

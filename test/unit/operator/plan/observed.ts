@@ -6,7 +6,7 @@ import type {
   Pod,
   Process,
 } from "../../../../operator/plan/cluster/observation.ts";
-import type { RunningMember } from "../../../../operator/types/running-member.ts";
+import type { RunningMember } from "../../../../operator/types/cluster/running-member.ts";
 
 /** The moment of every observation in these tests. */
 export const NOW_MS = Date.parse("2026-01-02T03:04:05Z");

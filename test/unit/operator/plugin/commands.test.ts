@@ -4,7 +4,7 @@ import { Readable, Writable } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
-import { RESTARTS_DELAYED_TEXT } from "../../../../operator/types/condition-reason.ts";
+import { RESTARTS_DELAYED_TEXT } from "../../../../operator/types/cluster/condition-reason.ts";
 import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";

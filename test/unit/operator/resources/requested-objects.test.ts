@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { finalBackup, scheduledBackup } from "../../../../operator/resources/requested-backup.ts";
-import { restoredCluster } from "../../../../operator/resources/restored-cluster.ts";
+import { finalBackup, scheduledBackup } from "../../../../operator/resources/backup/requested-backup.ts";
+import { restoredCluster } from "../../../../operator/resources/restore/restored-cluster.ts";
 import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
 import { etcdBackupSchedule, etcdCluster, etcdRestore } from "../../../support/operator-objects.ts";
 

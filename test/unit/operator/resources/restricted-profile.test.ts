@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { PodSpec } from "../../../../operator/resources/kubernetes-objects.ts";
-import { podTemplate } from "../../../../operator/resources/pod-template.ts";
-import { restoreJob } from "../../../../operator/resources/restore-job.ts";
+import { podTemplate } from "../../../../operator/resources/pod/pod-template.ts";
+import { restoreJob } from "../../../../operator/resources/restore/restore-job.ts";
 import { everyJob } from "../../../support/operator-jobs.ts";
 import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";

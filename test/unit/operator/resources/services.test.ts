@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { clientService } from "../../../../operator/resources/client-service.ts";
-import { headlessService } from "../../../../operator/resources/headless-service.ts";
-import { serviceAccount } from "../../../../operator/resources/service-account.ts";
+import { clientService } from "../../../../operator/resources/network/client-service.ts";
+import { headlessService } from "../../../../operator/resources/network/headless-service.ts";
+import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
 import { memberSelector } from "../../../../operator/types/names.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { fetchedSnapshotPath } from "../../../../operator/types/backup-layout.ts";
-import { BACKUP_NAME_MAX } from "../../../../operator/types/etcd-backup.ts";
-import { SCHEDULE_NAME_MAX } from "../../../../operator/types/etcd-backup-schedule.ts";
-import { CLUSTER_NAME_MAX } from "../../../../operator/types/etcd-cluster.ts";
+import { fetchedSnapshotPath } from "../../../../operator/types/backup/backup-layout.ts";
+import { BACKUP_NAME_MAX } from "../../../../operator/types/backup/etcd-backup.ts";
+import { SCHEDULE_NAME_MAX } from "../../../../operator/types/backup/etcd-backup-schedule.ts";
+import { CLUSTER_NAME_MAX } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import {
   backupJobName,
   claimName,

@@ -6,7 +6,7 @@ import { STALLED_REASONS, DEGRADED_REASONS } from "../../../../operator/plan/clu
 import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
 import { wait } from "../../../../operator/plan/cluster/make-decision.ts";
 import { CONDITIONS, findCondition } from "../../../../operator/types/condition.ts";
-import { RUNBOOKS } from "../../../../operator/types/runbook.ts";
+import { RUNBOOKS } from "../../../../operator/types/cluster/runbook.ts";
 import { repositoryRoot } from "../../../../tools/repository-root.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/runbook-pages.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { DivergenceError, ApplyFailureCheck } from "../../../../server/replica/integrity/apply-failure-check.ts";
-import type { Replica } from "../../../../server/volume/replica.ts";
+import type { Replica } from "../../../../server/data-dir/replica.ts";
 import type { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import type { EntryOutcome, PeerCalls } from "../../../../server/ports/network.ts";
 import { TestMachine } from "../../../support/test-machine.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
-import { ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { CompactionJob } from "../../../../server/mvcc/mvcc.ts";
 import type { HashKvResult } from "../../../../server/mvcc/hash.ts";
 import { Hashing, type HashingOptions } from "../../../../server/replica/integrity/hashing.ts";

@@ -3,7 +3,7 @@ import { rowKey } from "../../../../server/backend/revision.ts";
 import { DomainError } from "../../../../server/base/domain-error.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
-import type { Replica } from "../../../../server/volume/replica.ts";
+import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { MAX_CLIENT_SNAPSHOTS } from "../../../../server/replica/snapshots/snapshot-slots.ts";
 import { SnapshotSource, type TakenSnapshot } from "../../../../server/replica/snapshots/snapshot-source.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ScanAbortedError } from "../../../../server/backend/scan-cut-error.ts";
+import { ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import { DomainError } from "../../../../server/base/domain-error.ts";
 import {
   SnapshotTransfer,

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { AutoCompactor, type AutoCompaction } from "../../../../server/replica/store/auto-compactor.ts";
 import { Leadership } from "../../../../server/replica/leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
-import type { Replica } from "../../../../server/volume/replica.ts";
+import type { Replica } from "../../../../server/data-dir/replica.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 

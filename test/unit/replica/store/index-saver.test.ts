@@ -7,8 +7,12 @@ import { IndexSaver } from "../../../../server/replica/store/index-saver.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
-import { loadStore } from "../../../../server/volume/load-store.ts";
-import { readSavedIndexHead, usableSavedIndex, type SavedIndexHead } from "../../../../server/volume/saved-index.ts";
+import { loadStore } from "../../../../server/data-dir/store/load-store.ts";
+import {
+  readSavedIndexHead,
+  usableSavedIndex,
+  type SavedIndexHead,
+} from "../../../../server/data-dir/store/saved-index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { MACHINE_OPTIONS, TestMachine } from "../../../support/test-machine.ts";

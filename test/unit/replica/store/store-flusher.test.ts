@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import type { StoreOperation } from "../../../../server/backend/store.ts";
-import type { Replica } from "../../../../server/volume/replica.ts";
+import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { storeLimits } from "../../../../server/memory/limits.ts";
 import { flushLimits } from "../../../../server/replica/store/flush-limits.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";

@@ -5,7 +5,7 @@ import { RecordFetcher } from "../../../../server/replica/store/record-fetcher.t
 import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
-import type { Replica } from "../../../../server/volume/replica.ts";
+import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const ROOM = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1000 }, new ManualClock());

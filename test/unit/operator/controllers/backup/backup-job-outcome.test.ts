@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { JobError } from "../../../../../operator/backup/job-error.ts";
-import { failedResult } from "../../../../../operator/backup/job-result.ts";
+import { JobError } from "../../../../../operator/backup/job/job-error.ts";
+import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import { jobOutcome, type StoredJob } from "../../../../../operator/controllers/backup/backup-job-outcome.ts";
 import type { StoredPod } from "../../../../../operator/controllers/cluster/cluster-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
-import { failedResult } from "../../../../../operator/backup/job-result.ts";
-import { JobError } from "../../../../../operator/backup/job-error.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
+import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
+import { JobError } from "../../../../../operator/backup/job/job-error.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { BackupWorld, healthyStatus, uploaded } from "./backup-world.ts";

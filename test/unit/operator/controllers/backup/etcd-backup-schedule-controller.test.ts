@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { BY_SCHEDULE, BY_STORE } from "../../../../../operator/controllers/backup/backup-indexes.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { EtcdBackupScheduleController } from "../../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
-import type { EtcdBackupScheduleSpecInput } from "../../../../../operator/types/etcd-backup-schedule.ts";
+import type { EtcdBackupScheduleSpecInput } from "../../../../../operator/types/backup/etcd-backup-schedule.ts";
 import { timestamp } from "../../../../../operator/types/condition.ts";
 import {
   BUCKET,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { isRestricted } from "../../../../../operator/controllers/cluster/is-restricted.ts";
-import type { EtcdClusterStatus } from "../../../../../operator/types/etcd-cluster-status.ts";
+import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
 const WITHOUT_POLICY = {

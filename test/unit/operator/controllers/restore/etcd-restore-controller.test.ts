@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { JobError } from "../../../../../operator/backup/job-error.ts";
-import type { JobErrorCode } from "../../../../../operator/types/job-error-code.ts";
-import { failedResult } from "../../../../../operator/backup/job-result.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-world.ts";
+import { JobError } from "../../../../../operator/backup/job/job-error.ts";
+import type { JobErrorCode } from "../../../../../operator/types/jobs/job-error-code.ts";
+import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
+import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
-import type { EtcdRestoreSpecInput } from "../../../../../operator/types/etcd-restore.ts";
+import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { BackupWorld } from "../backup/backup-world.ts";

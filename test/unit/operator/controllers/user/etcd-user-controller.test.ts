@@ -5,7 +5,7 @@ import { EtcdUserController } from "../../../../../operator/controllers/user/etc
 import type { EndpointClients, MemberTls } from "../../../../../operator/etcd/endpoint-clients.ts";
 import { enableAuth } from "../../../../../operator/etcd/authentication.ts";
 import { certificateSecretName, clusterLabels, type CertificatePurpose } from "../../../../../operator/types/names.ts";
-import { userRole } from "../../../../../operator/types/user-names.ts";
+import { userRole } from "../../../../../operator/types/user/user-names.ts";
 import { Client } from "../../../../../server/client/client.ts";
 import { bytes } from "../../../../support/etcd-client.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";

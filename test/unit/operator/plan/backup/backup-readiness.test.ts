@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { backupReadiness, type ClusterBackups } from "../../../../../operator/plan/backup/backup-readiness.ts";
-import type { EtcdBackup, EtcdBackupStatus } from "../../../../../operator/types/etcd-backup.ts";
+import type { EtcdBackup, EtcdBackupStatus } from "../../../../../operator/types/backup/etcd-backup.ts";
 import { etcdBackup, etcdBackupSchedule } from "../../../../support/operator-objects.ts";
 
 const at = (hour: number): string => `2026-11-01T${String(hour).padStart(2, "0")}:00:00Z`;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { backupSource } from "../../../../../operator/plan/backup/backup-source.ts";
-import type { MemberStatus } from "../../../../../operator/types/etcd-cluster-status.ts";
+import type { MemberStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
-import type { EtcdCluster } from "../../../../../operator/types/etcd-cluster.ts";
+import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
 
 const survivor: MemberStatus = { name: "x-2", phase: "Running", healthy: false };
 const lost: MemberStatus = {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { backupStep, type BackupObservation } from "../../../../../operator/plan/backup/backup-step.ts";
 import type { JobOutcome } from "../../../../../operator/plan/backup/job-outcome.ts";
 import { volumeSource, type MemberVolume } from "../../../../../operator/plan/backup/volume-source.ts";
-import type { EtcdBackup } from "../../../../../operator/types/etcd-backup.ts";
+import type { EtcdBackup } from "../../../../../operator/types/backup/etcd-backup.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
 const cluster = { ...etcdCluster(), status: { clusterID: "c0de" } };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Authentication, Observation } from "../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../operator/plan/plan.ts";
-import type { TlsMode } from "../../../../../operator/types/tls-schema.ts";
+import type { TlsMode } from "../../../../../operator/types/cluster-spec/tls-schema.ts";
 import { tell } from "../../../../simulation/operator/story.ts";
 import { observed, pod, unreachable } from "../observed.ts";
 

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { previousDataText } from "../../../../../operator/plan/restore/previous-data.ts";
 import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
-import type { EtcdCluster } from "../../../../../operator/types/etcd-cluster.ts";
-import type { EtcdRestore } from "../../../../../operator/types/etcd-restore.ts";
+import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
+import type { EtcdRestore } from "../../../../../operator/types/restore/etcd-restore.ts";
 import { etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
 
 /** A restore into a cluster of what one of its members had, while it has a quorum or not. */

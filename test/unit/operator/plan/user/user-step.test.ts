@@ -4,9 +4,9 @@ import { firstUser } from "../../../../../operator/plan/user/first-user.ts";
 import { userDeletionStep } from "../../../../../operator/plan/user/user-deletion.ts";
 import { userStatus } from "../../../../../operator/plan/user/user-status.ts";
 import { userStep, type UserObservation } from "../../../../../operator/plan/user/user-step.ts";
-import type { EtcdCluster } from "../../../../../operator/types/etcd-cluster.ts";
-import type { EtcdUser } from "../../../../../operator/types/etcd-user.ts";
-import type { AccountChange, KeyPermission, UserAccount } from "../../../../../operator/types/user-account.ts";
+import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "../../../../../operator/types/user/etcd-user.ts";
+import type { AccountChange, KeyPermission, UserAccount } from "../../../../../operator/types/user/user-account.ts";
 import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
 import { NOW_MS } from "../observed.ts";
 

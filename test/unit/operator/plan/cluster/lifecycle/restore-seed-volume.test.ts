@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { JobOutcome } from "../../../../../../operator/plan/backup/job-outcome.ts";
 import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import type { JobResult } from "../../../../../../operator/types/job-result.ts";
+import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
 import { claim, NOW_MS, observed, unreachable, waiting } from "../../observed.ts";
 
 /** A cluster of three that begins with a backup and has nothing yet. */

@@ -3,7 +3,7 @@ import { observedPod, type StoredPod } from "../../../../../../operator/controll
 import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
-import type { MemberStatus } from "../../../../../../operator/types/etcd-cluster-status.ts";
+import type { MemberStatus } from "../../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../../support/operator-objects.ts";
 import { NOW_MS, observed, pod } from "../../observed.ts";
 

@@ -5,7 +5,7 @@ import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cl
 import type { Decision } from "../../../../../../operator/plan/cluster/decision.ts";
 import type { Member, Observation, Pod, Process } from "../../../../../../operator/plan/cluster/observation.ts";
 import { findCondition } from "../../../../../../operator/types/condition.ts";
-import type { EtcdClusterStatus } from "../../../../../../operator/types/etcd-cluster-status.ts";
+import type { EtcdClusterStatus } from "../../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../../support/operator-objects.ts";
 
 const NOW_MS = Date.parse("2026-01-02T03:04:05Z");

@@ -1,0 +1,29 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Store } from "../../../server/backend/store.ts";
+import { freeBytes } from "../../../server/host/disk/free-space.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
+import type { Disk } from "../../../server/ports/disk.ts";
+
+/** What a Job needs of the machine, so that tests can give it another one. */
+export interface JobDependencies {
+  readonly disk: Disk;
+  readonly openMemberStore: (folder: string) => Promise<Store>;
+  /** Bytes that can still be written below a folder. */
+  readonly freeBytes: (folder: string) => Promise<number>;
+  readonly now: () => Date;
+  readonly pause: (ms: number) => Promise<void>;
+  readonly log: (line: string) => void;
+  /** Reports progress that touches no local file. */
+  readonly countBytes?: (bytes: number) => void;
+}
+
+/** The machine that we run on. */
+export function createJobDependencies(log: (line: string) => void): JobDependencies {
+  return { disk: nodeDisk, openMemberStore, freeBytes, now: () => new Date(), pause: (ms) => sleep(ms), log };
+}
+
+/** Only the Jobs that work on a member's volume load LevelDB. */
+async function openMemberStore(folder: string): Promise<Store> {
+  const { openLeveldownStore } = await import("../../../server/host/leveldb/leveldown-store.ts");
+  return openLeveldownStore(folder);
+}

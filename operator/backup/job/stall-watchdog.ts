@@ -1,0 +1,64 @@
+import type { Clock, Timer } from "../../../server/ports/clock.ts";
+import type { DiskFile } from "../../../server/ports/disk.ts";
+import { fileMethods } from "../../../server/ports/file-methods.ts";
+import { meteredStore } from "../../../server/data-dir/store/metered-store.ts";
+import { JobError } from "./job-error.ts";
+import type { JobDependencies } from "./job-dependencies.ts";
+
+const MINUTE_MS = 60_000;
+/** Longer than the timeouts for members and stores, whose errors name the cause. */
+const STALL_MINUTES = 15;
+
+/**
+ * Logs a Job's progress every minute, and reports when there has been none for too long. Every phase of a backup or
+ * restore reads or writes a local file or a member's store, so it counts those bytes.
+ */
+export class StallWatchdog {
+  /** The work must do its I/O through this. */
+  readonly dependencies: JobDependencies;
+  readonly #timer: Timer;
+  #bytes = 0;
+  #idleMinutes = 0;
+
+  constructor(dependencies: JobDependencies, clock: Pick<Clock, "every">, onStalled: (error: JobError) => void) {
+    this.dependencies = {
+      ...dependencies,
+      disk: {
+        ...dependencies.disk,
+        open: async (path, mode) => this.#metered(await dependencies.disk.open(path, mode)),
+      },
+      countBytes: (bytes) => void (this.#bytes += bytes),
+      openMemberStore: async (folder) =>
+        meteredStore(await dependencies.openMemberStore(folder), (_, bytes) => {
+          this.#bytes += bytes;
+        }),
+    };
+    this.#timer = clock.every(MINUTE_MS, () => {
+      dependencies.log(`read or wrote ${String(this.#bytes)} bytes in the last minute`);
+      this.#idleMinutes = this.#bytes > 0 ? 0 : this.#idleMinutes + 1;
+      this.#bytes = 0;
+      if (this.#idleMinutes !== STALL_MINUTES) return;
+      const message = `the Job made no progress for ${String(STALL_MINUTES)} minutes`;
+      onStalled(new JobError("Stalled", `${message}: check the store and the disks of its node`));
+    });
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+  }
+
+  #metered(file: DiskFile): DiskFile {
+    return {
+      ...fileMethods(file),
+      read: async (position, length, into) => {
+        const bytes = await file.read(position, length, into);
+        this.#bytes += bytes.length;
+        return bytes;
+      },
+      write: async (buffers, position) => {
+        await file.write(buffers, position);
+        for (const { length } of buffers) this.#bytes += length;
+      },
+    };
+  }
+}

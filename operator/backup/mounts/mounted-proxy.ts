@@ -1,0 +1,43 @@
+import { join } from "node:path";
+import { PROXY_KEYS } from "../../types/store/etcd-backup-store.ts";
+import { awaitMounted } from "./await-mounted.ts";
+import { JobError } from "../job/job-error.ts";
+import type { JobDependencies } from "../job/job-dependencies.ts";
+import { readMountedText } from "./mounted-text.ts";
+import type { StoreProxy } from "../store/store-agents.ts";
+
+/** How a command is told about its proxy. */
+export interface ProxyFlags {
+  readonly url: string | undefined;
+  readonly noProxy: string | undefined;
+  /** Holds the login. */
+  readonly folder: string | undefined;
+}
+
+/** The store's proxy, with the login from the folder where kubelet has mounted its Secret; undefined if it has none. */
+export async function readMountedProxy(
+  dependencies: JobDependencies,
+  field: "s3" | "azure",
+  flags: ProxyFlags,
+): Promise<StoreProxy | undefined> {
+  const { noProxy = "", folder } = flags;
+  if (flags.url === undefined) return undefined;
+  const url = URL.parse(flags.url);
+  if (url?.protocol !== "http:" && url?.protocol !== "https:")
+    throw new JobError("InvalidArguments", `--${field}-proxy is not a URL: use the form http://host:port`);
+  if (folder === undefined) return { url: url.href, noProxy };
+  const login = await awaitMounted(dependencies, folder, async () => {
+    const username = await readMountedText(dependencies.disk, join(folder, PROXY_KEYS.username));
+    const password = await readMountedText(dependencies.disk, join(folder, PROXY_KEYS.password));
+    return username === undefined || password === undefined ? undefined : { username, password };
+  });
+  if (!login) {
+    throw new JobError(
+      "ReferenceNotFound",
+      `the proxy credentials are missing: create the Secret named in the store's spec.${field}.proxy.credentialsSecretRef, with the keys username and password`,
+    );
+  }
+  url.username = encodeURIComponent(login.username);
+  url.password = encodeURIComponent(login.password);
+  return { url: url.href, noProxy };
+}

@@ -1,0 +1,100 @@
+import { FROM_ARCHIVE_FOLDER } from "../../types/backup/backup-layout.ts";
+import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
+import { finalBackupName } from "../../types/names.ts";
+import { JobError } from "../job/job-error.ts";
+import { listBackups, usableManifest, skipCause, type ListedBackup } from "./list-backups.ts";
+import type { ObjectStore } from "../store/object-store.ts";
+
+/** Other clusters of the same name that are told of; whoever has more has to look for himself. */
+const MAX_OTHER_CLUSTERS = 5;
+
+/** Whose backups are looked through. */
+export interface BackedUpCluster {
+  readonly namespace: string;
+  readonly cluster: string;
+  /** Undefined: every cluster that ever had the name. */
+  readonly clusterUid?: string | undefined;
+}
+
+/** The newest backup, and the UIDs of other clusters of that name which have backups in the store, too. */
+export interface LatestBackup {
+  readonly manifest: Manifest;
+  readonly others: readonly string[];
+  /** One cause for each backup that was skipped, oldest first. */
+  readonly skipped: readonly string[];
+}
+
+/**
+ * Finds a cluster's newest backup by the manifests in the store, because another Kubernetes may have had the EtcdBackups.
+ * It ignores the backup of a volume, whose member may have stopped long before. It skips an unreadable backup only if that
+ * is older than the result.
+ */
+export async function findLatestBackup(
+  store: ObjectStore,
+  { namespace, cluster, clusterUid }: BackedUpCluster,
+  log: (line: string) => void,
+): Promise<LatestBackup> {
+  const backups = await listBackups(store, `${namespace}/${cluster}/`);
+  const usable = backups.flatMap((backup) => {
+    const manifest = usableManifest(backup);
+    return manifest && !mayBeStale(manifest) ? [{ ...backup, manifest }] : [];
+  });
+  const matchesCluster = ({ location }: ListedBackup): boolean =>
+    location.clusterUid === (clusterUid ?? location.clusterUid);
+  const latest = usable.filter(matchesCluster).toSorted((a, b) => (isLater(a.manifest, b.manifest) ? -1 : 1))[0];
+  const skipped = backups
+    .filter(
+      (backup) =>
+        !usableManifest(backup) && matchesCluster(backup) && backup.location.clusterUid !== FROM_ARCHIVE_FOLDER,
+    )
+    .toSorted((a, b) => storedMs(a) - storedMs(b));
+  for (const backup of skipped) log(`skipped: ${skipCause(backup)}`);
+  // A snapshot without a manifest may still be uploading.
+  const newerUnreadable = skipped.findLast(
+    (backup) => backup.content && (!latest || storedMs(backup) >= storedMs(latest)),
+  );
+  if (newerUnreadable) throw unreadableBackupError(newerUnreadable, latest);
+  const uids = [...new Set(usable.map(({ location }) => location.clusterUid))];
+  if (!latest) throw noBackupError(store, { namespace, cluster, clusterUid }, uids);
+  const others = uids.filter((uid) => uid !== latest.manifest.clusterUID).slice(0, MAX_OTHER_CLUSTERS);
+  return { manifest: latest.manifest, others, skipped: skipped.map(skipCause) };
+}
+
+/** Overwriting a manifest changes its time, so the snapshot's time comes first. */
+function storedMs({ snapshot, manifestFile }: ListedBackup): number {
+  return (snapshot ?? manifestFile)?.modifiedMs ?? Infinity;
+}
+
+function unreadableBackupError(newest: ListedBackup, older: ListedBackup | undefined): JobError {
+  const code = newest.content instanceof JobError ? newest.content.code : "BackupNotFound";
+  const advice = older
+    ? `. To restore the newest readable backup instead, set source.snapshot.key to ${older.key}`
+    : "";
+  return new JobError(code, `the latest backup cannot be read: ${skipCause(newest)}${advice}`);
+}
+
+/** The last backup of a deleted cluster is read from a volume too, but from one that holds every acknowledged write. */
+function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble }: Manifest): boolean {
+  const isFinal = backupName === finalBackupName(clusterName, clusterUID) && logTrouble === undefined;
+  return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
+}
+
+/** Keys break ties, so that everybody finds the same. */
+function isLater(left: Manifest, right: Manifest): boolean {
+  const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
+  return differenceMs > 0 || (differenceMs === 0 && left.key > right.key);
+}
+
+function noBackupError(
+  { description }: ObjectStore,
+  { namespace, cluster, clusterUid }: BackedUpCluster,
+  uids: readonly string[],
+): JobError {
+  const uidSuffix = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
+  const remedy =
+    uids.length === 0
+      ? "check namespace, clusterName and the store"
+      : `backups exist for the UIDs ${uids.slice(0, MAX_OTHER_CLUSTERS).join(", ")}: correct clusterUID, or omit it`;
+  const message = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${uidSuffix} was found in ${description}`;
+  return new JobError("BackupNotFound", `${message}; ${remedy}`);
+}

@@ -1,0 +1,23 @@
+import { manifestKey } from "../../types/backup/backup-layout.ts";
+import { parseManifest, type Manifest } from "../../types/backup/manifest.ts";
+import { JobError } from "../job/job-error.ts";
+import type { ObjectStore } from "../store/object-store.ts";
+
+/** A manifest has about a thousand bytes; something larger is none. */
+const MAX_MANIFEST_BYTES = 64 * 1024;
+
+/** The manifest beside a snapshot; undefined if there is none. Something else in its place is a Foreign JobError. */
+export async function readStoredManifest(store: ObjectStore, snapshot: string): Promise<Manifest | undefined> {
+  const key = manifestKey(snapshot);
+  const object = await store.head(key);
+  if (!object) return undefined;
+  const name = `${key} in ${store.description}`;
+  if (object.size > MAX_MANIFEST_BYTES) throw invalidManifestError(name, `it has ${String(object.size)} bytes`);
+  const parsed = parseManifest(new TextDecoder().decode(await store.read(key, 0, object.size)));
+  if (parsed.kind === "Manifest") return parsed.manifest;
+  throw invalidManifestError(name, parsed.reason);
+}
+
+function invalidManifestError(name: string, reason: string): JobError {
+  return new JobError("Foreign", `${name} is not a backup manifest: ${reason}`);
+}

@@ -1,0 +1,95 @@
+import type { DiskFile } from "../../../server/ports/disk.ts";
+import { DiskError } from "../../../server/ports/disk-error.ts";
+import {
+  checkContent,
+  checkDigest,
+  corruptSnapshotError,
+  type CheckedSnapshot,
+  type ExpectedSnapshot,
+} from "./check-snapshot.ts";
+import { download } from "../store/download.ts";
+import { detectEncryption, shortRecipient } from "../encryption/detect-encryption.ts";
+import { fileDigest } from "./file-digest.ts";
+import { JobError } from "../job/job-error.ts";
+import type { JobDependencies } from "../job/job-dependencies.ts";
+import type { ObjectStore, StoredObject } from "../store/object-store.ts";
+
+export interface FetchStoredOptions {
+  readonly store: ObjectStore;
+  readonly object: StoredObject;
+  /** Where the snapshot lies afterwards, ready for a member. */
+  readonly path: string;
+  readonly expected: ExpectedSnapshot;
+  /** With the keys of the store's encryption; read only if the snapshot is encrypted. */
+  readonly keyFile: string | undefined;
+  readonly dependencies: JobDependencies;
+}
+
+/** What to do about files that somebody has encrypted by hand in a way that cannot be read here. */
+const UNSUPPORTED_ENCRYPTION_ADVICE = {
+  Armored: "is ASCII-armored, which is not supported: encrypt it with age without -a (--armor)",
+  Passphrase: "is encrypted with a passphrase, which is not supported: encrypt it for the store's key with age -r",
+} as const;
+
+/**
+ * Fetches a stored snapshot, opens it if it is encrypted, and checks it: first the bytes that were stored, for which nobody
+ * needs a key, then what is in them. Whoever calls removes the file, also after a failure.
+ */
+export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<CheckedSnapshot> {
+  const { path, expected, dependencies } = options;
+  const { isEncrypted, ...stored } = await fetchDecrypted(options);
+  const file = await dependencies.disk.open(path, "read");
+  try {
+    const { checked } = expected;
+    const isChecked = checked && checked.sha256 === (isEncrypted ? await fileDigest(file) : stored.sha256);
+    return { ...stored, facts: isChecked ? checked.facts : await checkContent(file, expected) };
+  } finally {
+    await file.close();
+  }
+}
+
+/** The first half of `fetchStored`. It suffices when a manifest gives the checksum, because that content has been checked. */
+export async function fetchDecrypted(
+  options: FetchStoredOptions,
+): Promise<Omit<CheckedSnapshot, "facts"> & { readonly isEncrypted: boolean }> {
+  const { store, object, path, expected, dependencies } = options;
+  const file = await download(store, object, dependencies.disk, path);
+  try {
+    const stored = await checkDigest(file, expected);
+    const encryption = await detectEncryption(file);
+    if (encryption === "Armored" || encryption === "Passphrase") {
+      throw new JobError("Foreign", `${expected.name} ${UNSUPPORTED_ENCRYPTION_ADVICE[encryption]}`);
+    }
+    if (encryption) await (await decryptSnapshot(file, options)).close();
+    return { ...stored, isEncrypted: encryption !== undefined };
+  } finally {
+    await file.close();
+  }
+}
+
+async function decryptSnapshot(
+  file: DiskFile,
+  { expected, keyFile, dependencies }: FetchStoredOptions,
+): Promise<DiskFile> {
+  const recipientSuffix = expected.encryptedFor === undefined ? "" : ` for ${shortRecipient(expected.encryptedFor)}`;
+  const message = `${expected.name} is encrypted${recipientSuffix}`;
+  if (keyFile === undefined) {
+    const advice = "set the store's spec.encryption.keySecretRef to the Secret that holds its key";
+    throw new JobError("KeyNotFound", `${message}: ${advice}`);
+  }
+  // Most snapshots need none of this.
+  const [{ encryptionKeys }, { decryptInPlace }] = [
+    await import("../encryption/encryption-keys.ts"),
+    await import("../encryption/age-file.ts"),
+  ];
+  const keys = await encryptionKeys(dependencies, keyFile);
+  try {
+    const decrypted = await decryptInPlace(dependencies.disk, file, keys);
+    if (decrypted) return decrypted;
+  } catch (error) {
+    if (!(error instanceof Error) || error instanceof DiskError) throw error;
+    throw corruptSnapshotError(expected.name, `it cannot be decrypted (${error.message})`, error);
+  }
+  const advice = "append its key to key.txt in the store's encryption Secret";
+  throw new JobError("KeyNotFound", `${message}, and none of the store's keys can decrypt it: ${advice}`);
+}

@@ -1,0 +1,78 @@
+import { join } from "node:path";
+import { hexId } from "../../../server/base/ids.ts";
+import { messageOf } from "../../../server/base/message-of.ts";
+import { DiskError } from "../../../server/ports/disk-error.ts";
+import { dataFolder, DataFolderError } from "../../../server/data-dir/data-folder.ts";
+import { readStoppedMember } from "../../../server/data-dir/restore/read-stopped-member.ts";
+import type { SnapshotSource } from "../../etcd/snapshot-source.ts";
+import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
+import { checkContent } from "./check-snapshot.ts";
+import { JobError } from "../job/job-error.ts";
+import type { JobDependencies } from "../job/job-dependencies.ts";
+import type { SnapshotFacts } from "./snapshot-facts.ts";
+import { spoolDatabase, type SpooledFile } from "./spool.ts";
+
+/** It has to fit into a container's last words, with the rest of the manifest. */
+const MAX_LOG_PROBLEM_LENGTH = 300;
+
+/** A snapshot in a file that was checked, and where it came from. */
+export interface FetchedSnapshot {
+  readonly source: Pick<SnapshotSource, "endpoint" | "memberId" | "clusterId" | "serverVersion" | "etcdVersion"> &
+    Pick<Manifest, "logTrouble" | "note"> & { readonly clusterUid?: string };
+  readonly startedAt: Date;
+  readonly spooled: SpooledFile;
+  readonly facts: SnapshotFacts;
+}
+
+/**
+ * Makes a snapshot of the volume of a member that does not run, and writes nothing to it. Whatever goes wrong is the volume's
+ * fault, and a recovery goes on without it. It waits for a pod without room, and for data of a newer release.
+ */
+export async function volumeSnapshot(
+  root: string,
+  workFolder: string,
+  dependencies: JobDependencies,
+): Promise<FetchedSnapshot> {
+  const [scratch, path] = [join(workFolder, "store"), join(workFolder, "snapshot.db")];
+  try {
+    return await readVolumeSnapshot(root, { scratch, path }, dependencies);
+  } catch (error) {
+    await dependencies.disk.remove(path);
+    if (error instanceof DiskError && error.isFull) throw error;
+    if (error instanceof JobError && error.code === "VolumeEmpty") throw error;
+    const reason = messageOf(error);
+    if (error instanceof DataFolderError && reason.includes("a newer release"))
+      throw new JobError("Foreign", `the operator is too old to read the volume: ${reason}`, { cause: error });
+    throw new JobError("VolumeUnreadable", `the volume cannot be read: ${reason}`, { cause: error });
+  } finally {
+    await dependencies.disk.remove(scratch);
+  }
+}
+
+async function readVolumeSnapshot(
+  root: string,
+  { scratch, path }: { readonly scratch: string; readonly path: string },
+  { disk, now, openMemberStore }: JobDependencies,
+): Promise<FetchedSnapshot> {
+  const startedAt = now();
+  const folder = dataFolder(root, undefined);
+  const data = await readStoppedMember({ disk, folder, scratch, openStore: openMemberStore });
+  if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
+  const logTrouble = data.logTrouble?.slice(0, MAX_LOG_PROBLEM_LENGTH);
+  let spooled: SpooledFile;
+  try {
+    spooled = await spoolDatabase(disk, path, data.database());
+  } finally {
+    await data.close();
+  }
+  try {
+    const facts = await checkContent(spooled.file, { name: "its snapshot" });
+    const { selfId = 0n, clusterId = 0n } = data.owner ?? {};
+    const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId) };
+    const source = { ...ids, endpoint: `${VOLUME_SCHEME}${root}`, serverVersion: "", etcdVersion: "" };
+    return { source: { ...source, ...(logTrouble !== undefined && { logTrouble }) }, startedAt, spooled, facts };
+  } catch (error) {
+    await spooled.file.close();
+    throw error;
+  }
+}

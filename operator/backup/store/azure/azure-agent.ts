@@ -1,0 +1,30 @@
+import type { Agent, ClientRequest } from "node:http";
+import { storeAgents, type StoreNetwork } from "../store-agents.ts";
+
+const IDLE_TIMEOUT_MS = 30_000;
+
+/** How to connect to Azure. */
+export interface AzureNetwork extends StoreNetwork {
+  readonly idleTimeoutMs?: number | undefined;
+}
+
+/** Node calls this method of an agent for every request. */
+interface RequestQueue {
+  addRequest(request: ClientRequest, ...options: readonly unknown[]): void;
+}
+
+/** An agent for one URL that fails a request when its connection is idle for too long. The Azure SDK has no such limit. */
+export function azureAgent(url: string, network: AzureNetwork): Agent {
+  const { idleTimeoutMs = IDLE_TIMEOUT_MS } = network;
+  const { httpAgent, httpsAgent } = storeAgents(network, idleTimeoutMs);
+  const agent = (url.startsWith("http:") ? httpAgent : httpsAgent) as Agent & RequestQueue;
+  const addRequest = agent.addRequest.bind(agent);
+  agent.addRequest = (request, ...options) => {
+    request.once("timeout", () => {
+      const error = new Error(`the connection was idle for ${String(idleTimeoutMs)} ms`);
+      request.destroy(Object.assign(error, { code: "ETIMEDOUT" }));
+    });
+    addRequest(request, ...options);
+  };
+  return agent;
+}

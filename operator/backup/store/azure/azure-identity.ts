@@ -1,0 +1,44 @@
+import { WorkloadIdentityCredential, type TokenCredential } from "@azure/identity";
+import { azureAgent, type AzureNetwork } from "./azure-agent.ts";
+import { JobError } from "../../job/job-error.ts";
+import { failedRequest, type Diagnosis } from "../store-diagnosis.ts";
+
+/** The webhook of Microsoft Entra Workload ID sets these in a pod. */
+const REQUIRED_VARIABLES = ["AZURE_CLIENT_ID", "AZURE_TENANT_ID", "AZURE_FEDERATED_TOKEN_FILE"] as const;
+
+const REFUSED: Diagnosis = {
+  fault: "AccessDenied",
+  advice:
+    "check the client ID in the annotation of the store's ServiceAccount, and that identity's federated credential",
+};
+const UNREACHABLE: Diagnosis = {
+  fault: "Unavailable",
+  advice: "if this persists, check that the Job can reach Microsoft Entra ID",
+};
+
+/** A credential that exchanges the token of the pod's ServiceAccount for access tokens. Its failures are StoreErrors. */
+export function azureIdentity(network: AzureNetwork): TokenCredential {
+  const missing = REQUIRED_VARIABLES.filter((name) => !process.env[name]);
+  if (missing.length > 0) {
+    throw new JobError(
+      "StoreRefused",
+      `the Job has no Azure identity (${missing.join(", ")} not set); enable workload identity on the Kubernetes cluster, and annotate the store's ServiceAccount with azure.workload.identity/client-id`,
+    );
+  }
+  const credential = new WorkloadIdentityCredential({
+    agent: azureAgent("https:", network),
+    retryOptions: { maxRetries: 0 },
+    // The webhook names the authority, and the public cloud's discovery service is out of reach in other clouds.
+    disableInstanceDiscovery: true,
+  });
+  return {
+    getToken: (scopes, options) =>
+      credential.getToken(scopes, options).catch((error: unknown) => {
+        const message = error instanceof Error ? error.message : String(error);
+        // Entra ID gives every refusal such a code. The rest of its message holds IDs that differ at every attempt.
+        const entraError = /AADSTS\d+: .*?(?= Trace ID:|\r|\n|$)/.exec(message)?.[0];
+        const request = { description: "Microsoft Entra ID", operation: "requesting an access token" };
+        throw failedRequest(request, entraError ?? message, entraError === undefined ? UNREACHABLE : REFUSED, error);
+      }),
+  };
+}

@@ -1,0 +1,130 @@
+import {
+  ALREADY_EXISTS,
+  failedRequest,
+  NOT_FOUND,
+  networkDiagnoses,
+  RETRY,
+  type Diagnosis,
+  type StoreRequest,
+} from "../store-diagnosis.ts";
+
+const CREDENTIALS: Diagnosis = {
+  fault: "AccessDenied",
+  advice: "check the credentials in the store's Secret, or the role of its ServiceAccount",
+};
+const PERMISSIONS: Diagnosis = {
+  fault: "AccessDenied",
+  advice: "grant this permission to the user in the store's Secret, or to the role of its ServiceAccount",
+};
+const REGION: Diagnosis = { fault: "Invalid", advice: "correct the store's region and endpoint" };
+const BUCKET: Diagnosis = { fault: "Invalid", advice: "create the bucket, or correct its name in the store" };
+const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store" };
+
+/** By S3's own error codes, which servers share, and by the names that the system and the SDK give. */
+const BY_NAME: Readonly<Record<string, Diagnosis>> = {
+  ...networkDiagnoses("s3"),
+  NoSuchKey: NOT_FOUND,
+  NotFound: NOT_FOUND,
+  NoSuchVersion: NOT_FOUND,
+  PreconditionFailed: ALREADY_EXISTS,
+  ConditionalRequestConflict: ALREADY_EXISTS,
+  AccessDenied: PERMISSIONS,
+  AllAccessDisabled: PERMISSIONS,
+  Forbidden: PERMISSIONS,
+  InvalidAccessKeyId: CREDENTIALS,
+  SignatureDoesNotMatch: CREDENTIALS,
+  NoSuchUser: CREDENTIALS,
+  NoSuchAccessKey: CREDENTIALS,
+  XAdminNoSuchUser: CREDENTIALS,
+  XAdminUserNotFound: CREDENTIALS,
+  ExpiredToken: CREDENTIALS,
+  InvalidToken: CREDENTIALS,
+  InvalidSecurity: CREDENTIALS,
+  TokenRefreshRequired: CREDENTIALS,
+  InvalidIdentityToken: CREDENTIALS,
+  ExpiredTokenException: CREDENTIALS,
+  CredentialsProviderError: {
+    fault: "AccessDenied",
+    advice: "give the store's ServiceAccount a role, or set credentialsSecretRef",
+  },
+  RequestTimeTooSkewed: { fault: "Invalid", advice: "synchronize the clocks of this node and the S3 server" },
+  InvalidObjectState: { fault: "Archived", advice: "restore the object from its Glacier class, or use another backup" },
+  NoSuchBucket: BUCKET,
+  InvalidBucketName: BUCKET,
+  PermanentRedirect: REGION,
+  TemporaryRedirect: REGION,
+  AuthorizationHeaderMalformed: REGION,
+  IllegalLocationConstraintException: REGION,
+  InvalidRegion: REGION,
+  QuotaExceeded: FULL,
+  InsufficientStorage: FULL,
+  XMinioStorageFull: FULL,
+  EntityTooLarge: FULL,
+  SlowDown: RETRY,
+  ServiceUnavailable: RETRY,
+  InternalError: RETRY,
+  RequestTimeout: RETRY,
+  TimeoutError: RETRY,
+  OperationAborted: RETRY,
+  // Somebody cleaned up an upload under way; begun anew, it can end well.
+  NoSuchUpload: RETRY,
+  IncompleteBody: RETRY,
+  BadDigest: RETRY,
+  XAmzContentSHA256Mismatch: RETRY,
+};
+
+/** For servers that give no code, as all do in the answer to HEAD. */
+const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
+  301: REGION,
+  307: REGION,
+  400: { fault: "Invalid", advice: "check the store's endpoint, region and bucket" },
+  401: CREDENTIALS,
+  403: {
+    fault: "AccessDenied",
+    advice: "check the credentials in the store's Secret, or the role of its ServiceAccount",
+  },
+  // An object that is not there has a code; this may be any web server.
+  404: { fault: "Invalid", advice: "check the store's endpoint, bucket and credentials" },
+  408: RETRY,
+  412: ALREADY_EXISTS,
+  429: RETRY,
+  507: FULL,
+};
+
+/** What an error of the S3 client means. Errors that came from no server and no network are bugs and stay as they are. */
+export function s3StoreError(error: unknown, request: StoreRequest): unknown {
+  if (!(error instanceof Error)) return error;
+  const { names, status } = errorIdentifiers(error);
+  const knownName = names.find((name) => Object.hasOwn(BY_NAME, name));
+  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : BY_NAME[knownName];
+  if (!diagnosis) return error;
+  const reason = knownName ?? (status === undefined ? error.name : `status ${String(status)}`);
+  const messageSuffix =
+    error.message === "" || error.message === reason || error.message === "UnknownError" ? "" : `: ${error.message}`;
+  // Google's messages are generic, and it names the cause in this element.
+  const { Details } = error as { readonly Details?: unknown };
+  return failedRequest(
+    request,
+    `${reason}${messageSuffix}${typeof Details === "string" ? ` ${Details}` : ""}`,
+    diagnosis,
+    error,
+  );
+}
+
+function diagnoseStatus(status: number | undefined, names: readonly string[]): Diagnosis | undefined {
+  if (status === undefined) return names.includes("AggregateError") ? RETRY : undefined;
+  if (status >= 500) return BY_STATUS[status] ?? RETRY;
+  return BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
+}
+
+/** The names that an error goes by, the most telling first, and the status of the answer if there was one. */
+function errorIdentifiers(error: Error): { readonly names: readonly string[]; readonly status: number | undefined } {
+  const { code, Code, $metadata } = error as {
+    readonly code?: unknown;
+    readonly Code?: unknown;
+    readonly $metadata?: { readonly httpStatusCode?: number };
+  };
+  const causeNames = error.cause instanceof Error ? errorIdentifiers(error.cause).names : [];
+  const names = [Code, code, error.name, ...causeNames].filter((name) => typeof name === "string");
+  return { names, status: $metadata?.httpStatusCode };
+}

@@ -1,0 +1,177 @@
+import { join } from "node:path";
+import { fileStats } from "../../../server/host/disk/file-stats.ts";
+import { makeDurableFolder } from "../../../server/data-dir/durable-folder.ts";
+import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
+import { DiskError } from "../../../server/ports/disk-error.ts";
+import { diskErrorMessage } from "../job/disk-error-message.ts";
+import {
+  StoreError,
+  type ObjectSource,
+  type ListedObject,
+  type ObjectStore,
+  type StoreFault,
+  type StoredObject,
+} from "./object-store.ts";
+
+/** Bytes in memory while an object is written. */
+const COPY_BYTES = 4 * 1024 * 1024;
+/** An object on its way has this at the end of its name; whoever lists does not see it. */
+const PARTIAL_SUFFIX = ".part";
+
+/** A folder on a mounted volume. An object appears by one rename after all of it is on disk. */
+export class VolumeStore implements ObjectStore {
+  readonly description: string;
+  readonly #disk: Disk;
+  readonly #root: string;
+
+  constructor(disk: Disk, root: string) {
+    this.#disk = disk;
+    this.#root = root;
+    this.description = `volume at ${root}`;
+  }
+
+  async put(key: string, source: ObjectSource): Promise<{ readonly parts: number }> {
+    const path = this.#path(key);
+    await this.#withStoreErrors(`writing ${key}`, async () => {
+      // A folder that is not there is no empty store: the volume is not mounted, and the backup would go with the pod.
+      await this.#disk.list(this.#root);
+      if (await this.#disk.exists(path)) {
+        const advice = "backups are never overwritten: give the new backup another name";
+        throw new StoreError("AlreadyExists", `${this.description}: ${key} already exists; ${advice}`);
+      }
+      const folder = join(path, "..");
+      await makeDurableFolder(this.#disk, folder);
+      await this.#disk.remove(path + PARTIAL_SUFFIX);
+      try {
+        await this.#write(path + PARTIAL_SUFFIX, source);
+        await this.#disk.rename(path + PARTIAL_SUFFIX, path);
+      } catch (error) {
+        await this.#disk.remove(path + PARTIAL_SUFFIX).catch(() => undefined);
+        throw error;
+      }
+      await this.#disk.syncFolder(folder);
+    });
+    return { parts: 1 };
+  }
+
+  read(key: string, position: number, length: number): Promise<Uint8Array> {
+    return this.#withStoreErrors(`reading ${key}`, () =>
+      this.#withFile(key, async (file) => {
+        const bytes = await file.read(position, length);
+        if (bytes.length === length) return bytes;
+        const end = `it ends at ${String(position + bytes.length)}`;
+        throw new StoreError("Unexpected", `${this.description}: reading ${key} failed: ${end}`);
+      }),
+    );
+  }
+
+  async head(key: string): Promise<StoredObject | undefined> {
+    return this.#withStoreErrors(`looking up ${key}`, async () => {
+      await this.#disk.list(this.#root);
+      if (!(await this.#disk.exists(this.#path(key)))) return undefined;
+      return this.#withFile(key, async (file) => ({ key, size: await file.size() }));
+    });
+  }
+
+  async *list(prefix: string): AsyncGenerator<ListedObject> {
+    const folder = prefix.slice(0, Math.max(0, prefix.lastIndexOf("/")));
+    for (const key of await this.#withStoreErrors(`listing ${prefix}`, () => this.#keysBelow(folder))) {
+      if (!key.startsWith(prefix) || key.endsWith(PARTIAL_SUFFIX)) continue;
+      const stats = await this.#withStoreErrors(`looking up ${key}`, () => fileStats(this.#path(key)));
+      if (stats) yield { key, ...stats };
+    }
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#withStoreErrors(`deleting ${key}`, async () => {
+      const path = this.#path(key);
+      await this.#disk.list(this.#root);
+      if (!(await this.#disk.exists(path))) return;
+      await this.#disk.remove(path);
+      await this.#disk.syncFolder(join(path, ".."));
+    });
+  }
+
+  close(): void {
+    // Nothing is held open.
+  }
+
+  async #write(path: string, source: ObjectSource): Promise<void> {
+    const file = await this.#disk.open(path, "create");
+    try {
+      const buffer = new Uint8Array(COPY_BYTES);
+      for (let position = 0; position < source.size; position += COPY_BYTES) {
+        const length = Math.min(COPY_BYTES, source.size - position);
+        await file.write([await source.read(position, length, buffer)], position);
+      }
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  async #withFile<T>(key: string, use: (file: DiskFile) => Promise<T>): Promise<T> {
+    const file = await this.#disk.open(this.#path(key), "read");
+    try {
+      return await use(file);
+    } finally {
+      await file.close();
+    }
+  }
+
+  async #keysBelow(folder: string): Promise<readonly string[]> {
+    await this.#disk.list(this.#root);
+    const folderPath = folder === "" ? this.#root : this.#path(folder);
+    const keys: string[] = [];
+    const names = (await this.#disk.exists(folderPath)) ? await this.#disk.list(folderPath) : [];
+    for (const name of names) {
+      // What a file system check may have left on a volume is not ours to see.
+      if (folderPath === this.#root && name === "lost+found") continue;
+      const key = folder === "" ? name : `${folder}/${name}`;
+      try {
+        keys.push(...(await this.#keysBelow(key)));
+      } catch (error) {
+        if (!(error instanceof DiskError) || error.code !== "ENOTDIR") throw error;
+        keys.push(key);
+      }
+    }
+    return keys;
+  }
+
+  /** Keys are ours and never lead out of the folder; one that a person typed may. */
+  #path(key: string): string {
+    const segments = key.split("/");
+    if (segments.some((segment) => segment === "" || segment === "." || segment === "..")) {
+      throw new StoreError("Invalid", `${this.description}: "${key}" is not a path within the volume`);
+    }
+    return join(this.#root, ...segments);
+  }
+
+  async #withStoreErrors<T>(operation: string, run: () => Promise<T>): Promise<T> {
+    try {
+      return await run();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      const [fault, advice] = this.#diagnose(error);
+      throw new StoreError(fault, `${this.description}: ${operation} failed (${diskErrorMessage(error)}); ${advice}`, {
+        cause: error,
+      });
+    }
+  }
+
+  #diagnose({ code = "", path }: DiskError): readonly [StoreFault, string] {
+    if (code === "ENOENT" && path === this.#root) return ["Invalid", "mount the store's PVC"];
+    return DIAGNOSIS_BY_CODE[code] ?? ["Unavailable", "the operation will be retried"];
+  }
+}
+
+const DIAGNOSIS_BY_CODE: Readonly<Record<string, readonly [StoreFault, string]>> = {
+  ENOENT: ["NotFound", "correct the key, or use another backup"],
+  ENOTDIR: ["Invalid", "a file exists where a directory is expected"],
+  EISDIR: ["Invalid", "a directory exists where a file is expected"],
+  EACCES: ["AccessDenied", "give the pod's group write access to the volume"],
+  EPERM: ["AccessDenied", "give the pod's group write access to the volume"],
+  EROFS: ["AccessDenied", "mount the volume read-write"],
+  ENOSPC: ["NoSpace", "free up space on the volume"],
+  EDQUOT: ["NoSpace", "free up space on the volume"],
+};

@@ -1,0 +1,67 @@
+import { activeSigner, type ClusterCAs, type SigningCA } from "../plan/tls/ca-rotation.ts";
+import { toCACertificate } from "./parse-leaf-certificate.ts";
+import {
+  secretCertificate,
+  CHAIN_KEY,
+  ACTIVE_SINCE_KEY,
+  caActiveSinceMs,
+  validatePrivateKey,
+  secretData,
+  secretText,
+  type SecretData,
+} from "./secret-data.ts";
+
+/** Beside an authority: "true" until all of the cluster's Secrets were seen to trust it. */
+const ANNOUNCING_KEY = "announcing";
+
+/** What an authority's Secret keeps of its predecessor, each under `former-KEY`. */
+const PREDECESSOR_KEYS = ["tls.crt", "tls.key", CHAIN_KEY, ACTIVE_SINCE_KEY, ANNOUNCING_KEY];
+
+/** The Secret of an authority that nobody trusts yet, with the one that has signed so far. */
+export function successorCAData(
+  next: Readonly<Record<string, string>>,
+  former: SecretData | undefined,
+  nowMs: number,
+): Readonly<Record<string, string>> {
+  const signing = signingCAData(former, nowMs);
+  const predecessorData = Object.fromEntries(PREDECESSOR_KEYS.map((key) => [`former-${key}`, signing?.[key] ?? ""]));
+  return { ...next, ...predecessorData, ...secretData({ [ANNOUNCING_KEY]: "true" }) };
+}
+
+/** What changes in that Secret when all others trust it. */
+export function announcementCompleteData(nowMs: number): Readonly<Record<string, string>> {
+  return secretData({ [ANNOUNCING_KEY]: "false", [ACTIVE_SINCE_KEY]: new Date(nowMs).toISOString() });
+}
+
+/** Certificate, key and chain of whoever signs now. */
+export function signingCAData(caSecret: SecretData | undefined, nowMs: number): SecretData | undefined {
+  const cas = parseClusterCAs(caSecret);
+  return cas && activeSigner(cas, nowMs) === cas.predecessor ? readPredecessor(caSecret) : caSecret;
+}
+
+/** Each look at a cluster asks for it again. */
+const casCache = new WeakMap<SecretData, ClusterCAs>();
+
+/** An authority's Secret as the plan sees it; undefined if it has no certificate. */
+export function parseClusterCAs(caSecret: SecretData | undefined): ClusterCAs | undefined {
+  const cached = caSecret && casCache.get(caSecret);
+  if (!caSecret || cached) return cached;
+  const current = parseSigningCA(caSecret);
+  if (!current) return undefined;
+  const former = readPredecessor(caSecret);
+  const certificate = secretCertificate(former);
+  const canSign = certificate?.ca === true && validatePrivateKey(former, certificate) === undefined;
+  const cas = { current, predecessor: canSign ? parseSigningCA(former) : undefined };
+  casCache.set(caSecret, cas);
+  return cas;
+}
+
+function readPredecessor(caSecret: SecretData | undefined): SecretData {
+  return Object.fromEntries(PREDECESSOR_KEYS.map((key) => [key, caSecret?.[`former-${key}`]]));
+}
+
+function parseSigningCA(data: SecretData): SigningCA | undefined {
+  const certificate = secretCertificate(data);
+  const trustedSinceMs = secretText(data, ANNOUNCING_KEY) === "true" ? Infinity : (caActiveSinceMs(data) ?? -Infinity);
+  return certificate && { ...toCACertificate(certificate), trustedSinceMs };
+}

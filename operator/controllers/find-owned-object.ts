@@ -1,0 +1,28 @@
+import type { KubeObject } from "../kube/kube-object.ts";
+import type { ObjectKey } from "../kube/object-key.ts";
+import type { ResourceKind } from "../kube/resource-kind.ts";
+import type { ControllerDependencies } from "./controller-dependencies.ts";
+import { ForeignObjectError, FormerObjectError } from "./foreign-object-error.ts";
+import { ownObject, type Owner, isOwnerless } from "./own-object.ts";
+
+/**
+ * Asks the API server for an object that the caches do not have: they know only what has the operator's label. Throws if it is
+ * not the owner's. One without an owner is accepted if the operator made it for the cluster named `leftByCluster`.
+ */
+export async function findOwnedObject<T extends KubeObject>(
+  { client }: ControllerDependencies,
+  owner: Owner,
+  kind: ResourceKind<T>,
+  key: ObjectKey,
+  orphanedByCluster?: string,
+): Promise<T | undefined> {
+  const found = await client.find(kind, key);
+  if (!found || ownObject(owner, found)) return found;
+  if (orphanedByCluster !== undefined && isOwnerless(orphanedByCluster, found)) return found;
+  const isFormer = found.metadata.ownerReferences?.some(({ kind: ownerKind, name }) => {
+    return ownerKind === owner.kind && name === owner.metadata.name;
+  });
+  if (isFormer)
+    throw new FormerObjectError(`waiting for ${kind.kind} ${key.name} of the previous ${owner.kind} to be deleted`);
+  throw new ForeignObjectError(kind.kind, key.name, owner.kind);
+}

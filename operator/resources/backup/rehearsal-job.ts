@@ -1,0 +1,123 @@
+import { fetchedSnapshotPath } from "../../types/backup/backup-layout.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
+import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import {
+  ANNOTATIONS,
+  ARCHIVE_CONTAINER,
+  FIELD_MANAGER,
+  LABELS,
+  REHEARSAL_COMPONENT,
+  rehearsalJobName,
+} from "../../types/names.ts";
+import { DATA_FOLDER, FETCHED_FOLDER, OPERATOR_BINARY, timelineArguments } from "../jobs/backup-commands.ts";
+import { jobLimits } from "../jobs/job-limits.ts";
+import type { Container, Job, PodSpec, Resources } from "../kubernetes-objects.ts";
+import { DATA_VOLUME } from "../storage/member-claim.ts";
+import type { Platform } from "../platform.ts";
+import { withPodMetadata } from "../pod/pod-metadata.ts";
+import { restorePod } from "../restore/restore-job.ts";
+import { serverArguments } from "../pod/server-arguments.ts";
+import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
+import { ownerReference } from "../owned-metadata.ts";
+
+const EPHEMERAL_STORAGE = "ephemeral-storage";
+/** The fetched snapshot, the restore's copy of it, and the data. */
+const SNAPSHOT_COPIES = 3;
+/** A rebuild also keeps the keys that have changed since its backup. */
+const SNAPSHOT_COPIES_WITH_ARCHIVE = 4;
+/** For the WAL's first segments and LevelDB's compactions. */
+const RESERVED_MIB = 256;
+
+/** A completed backup, and the objects that a rehearsal of it uses. */
+export interface RehearsalInputs {
+  readonly schedule: EtcdBackupSchedule;
+  readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;
+  readonly store: EtcdBackupStore;
+  readonly backup: EtcdBackup;
+  /** The newest revision that the archive in this store offers. The rehearsal rebuilds it too. */
+  readonly archive?: { readonly clusterId: string; readonly revision: number } | undefined;
+}
+
+/** The Job of a rehearsal. No Service selects its pod, and its member listens only on the loopback interface. */
+export function rehearsalJob(inputs: RehearsalInputs, platform: Platform): Job {
+  const { schedule, cluster, store, backup } = inputs;
+  const { name, namespace } = schedule.metadata;
+  const labels = {
+    [LABELS.name]: "kvorum",
+    [LABELS.component]: REHEARSAL_COMPONENT,
+    [LABELS.managedBy]: FIELD_MANAGER,
+    [LABELS.cluster]: cluster.metadata.name,
+    [LABELS.schedule]: name,
+  };
+  const annotations = { [ANNOTATIONS.rehearsalOf]: backup.metadata.name };
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: rehearsalJobName(name),
+      namespace,
+      labels,
+      annotations,
+      ownerReferences: [ownerReference(schedule)],
+    },
+    spec: {
+      ...jobLimits(),
+      // The operator repeats a rehearsal that did not pass.
+      backoffLimit: 0,
+      template: {
+        metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster.spec),
+        spec: rehearsalPod(inputs, platform),
+      },
+    },
+  };
+}
+
+/** The pod of a restore, with an emptyDir in place of the claim. */
+function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
+  const { cluster, store, backup, archive } = inputs;
+  const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
+  const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec }, { store, key, sha256 }, platform);
+  const command = [
+    OPERATOR_BINARY,
+    "rehearse",
+    `--store=file://${FETCHED_FOLDER}`,
+    `--key=${fetchedSnapshotPath(key)}`,
+    `--data-dir=${DATA_FOLDER}`,
+    `--revision=${String(revision)}`,
+    `--hash-kv=${String(hashKV)}`,
+    "--",
+    ...serverArguments(cluster.spec),
+  ];
+  const copies = archive ? SNAPSHOT_COPIES_WITH_ARCHIVE : SNAPSHOT_COPIES;
+  const diskMib = Math.ceil((copies * sizeBytes) / 2 ** 20) + RESERVED_MIB;
+  const containers = pod.containers.map((container): Container => ({
+    ...container,
+    command,
+    resources: withEphemeralStorage(container.resources, diskMib),
+  }));
+  const volumes = pod.volumes.map((volume) =>
+    volume.name === DATA_VOLUME ? { name: DATA_VOLUME, emptyDir: {} } : volume,
+  );
+  const initContainers = (pod.initContainers ?? []).flatMap((fetch) => [
+    fetch,
+    ...archiveCheckContainers(fetch, inputs),
+  ]);
+  return { ...pod, initContainers, containers, volumes };
+}
+
+/** It is a copy of the container that fetches, because only that one has the store's keys. */
+function archiveCheckContainers(fetch: Container, { cluster, store, archive }: RehearsalInputs): readonly Container[] {
+  if (!archive) return [];
+  const target = [...timelineArguments(cluster, archive.clusterId), `--revision=${String(archive.revision)}`];
+  const command = [OPERATOR_BINARY, "archive-verify", ...snapshotAccess(store, "Read").args, ...target];
+  return [{ ...fetch, name: ARCHIVE_CONTAINER, command }];
+}
+
+/** Without the request, the Job could fill a node and evict its neighbors. The members' own limit is meant for their logs. */
+function withEphemeralStorage(resources: Resources | undefined, sizeMib: number): Resources {
+  const { [EPHEMERAL_STORAGE]: _memberLimit, ...limits } = resources?.limits ?? {};
+  const requests = { ...resources?.requests, [EPHEMERAL_STORAGE]: `${String(sizeMib)}Mi` };
+  return { requests, ...(Object.keys(limits).length > 0 && { limits }) };
+}

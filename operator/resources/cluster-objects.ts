@@ -1,0 +1,145 @@
+import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
+import { memberObjectName } from "../types/names.ts";
+import { type ClaimGrowth, type ClaimSize, claimGrowth } from "./storage/claim-growth.ts";
+import type { RecordPatch } from "./storage/claim-record.ts";
+import { clientService } from "./network/client-service.ts";
+import { clusterCertificates, type DesiredCertificate } from "./tls/cluster-certificates.ts";
+import { connectionConfig, type ConnectionState } from "./network/connection-config.ts";
+import { headlessService } from "./network/headless-service.ts";
+import type {
+  ConfigMap,
+  NetworkPolicy,
+  PodDisruptionBudget,
+  Service,
+  ServiceAccount,
+  StatefulSet,
+} from "./kubernetes-objects.ts";
+import type { MemberSecrets } from "./tls/member-secrets.ts";
+import { networkPolicy } from "./network/network-policy.ts";
+import type { Platform } from "./platform.ts";
+import { podDisruptionBudget } from "./workload/pod-disruption-budget.ts";
+import { serviceAccount } from "./workload/service-account.ts";
+import { type StatefulSetState, statefulSet } from "./workload/stateful-set.ts";
+
+/** The state, other than the spec, that a cluster's desired objects depend on. */
+export interface ClusterState {
+  /** Undefined if the plan has yet to create the StatefulSet, or something that it needs is missing. */
+  readonly statefulSet: StatefulSetState | undefined;
+  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
+  readonly isRestricted: boolean;
+  /** Whether the existing NetworkPolicy lets any client read the metrics. */
+  readonly areMetricsOpen: boolean;
+  /** Undefined if TLS is neither requested nor in use. */
+  readonly tls: TlsState | undefined;
+  /** The names of existing member Secrets that are not needed any more. */
+  readonly unusedSecrets: readonly string[];
+  readonly connection: ConnectionState;
+  /** The existing claims. The StatefulSet creates them, and the operator expands them. */
+  readonly claims: readonly NamedClaim[];
+  /** Whether the client Service may select pods by their incarnation label. Pods of older releases lack it. */
+  readonly selectsIncarnation: boolean;
+  /** Whether the client Service may exclude the members that are about to be removed. */
+  readonly selectsServing: boolean;
+  /** How many pods must stay ready during evictions. */
+  readonly minAvailable: number;
+  readonly names: { readonly account: string; readonly budget: string };
+}
+
+/** The state of TLS between clients and members. */
+export interface TlsState {
+  /** Whether all members accept TLS clients, so that the connection Secret can be published to applications. */
+  readonly isServed: boolean;
+  /** Whether the CA exists. No other certificate can be issued without it. */
+  readonly hasCA: boolean;
+  /** The hosts at which clients outside Kubernetes reach the members. The members' certificates name them. */
+  readonly outsideHosts: readonly string[];
+  readonly members: MemberSecrets;
+  /** The ordinals whose pods already mount their own Secret. */
+  readonly mounted: readonly number[];
+}
+
+/** An existing claim. */
+export interface NamedClaim extends ClaimSize {
+  readonly metadata: ClaimSize["metadata"] & { readonly name: string };
+}
+
+/** The desired state of one object. */
+export type DesiredObject =
+  /** If `certificate` is undefined, the Secret should not exist. */
+  | { readonly kind: "Secret"; readonly name: string; readonly certificate: DesiredCertificate | undefined }
+  | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount }
+  | { readonly kind: "Service"; readonly name: string; readonly object: Service }
+  | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap }
+  /** If `object` is undefined, the NetworkPolicy should not exist. */
+  | { readonly kind: "NetworkPolicy"; readonly name: string; readonly object: NetworkPolicy | undefined }
+  /** If `object` is undefined, the PodDisruptionBudget should not exist. */
+  | { readonly kind: "PodDisruptionBudget"; readonly name: string; readonly object: PodDisruptionBudget | undefined }
+  | { readonly kind: "StatefulSet"; readonly name: string; readonly object: StatefulSet }
+  /** If `patch` is undefined, the claim's annotations are up to date. */
+  | { readonly kind: "ClaimRecord"; readonly name: string; readonly patch: RecordPatch | undefined }
+  /** If `patch` is undefined, the pod is up to date. */
+  | { readonly kind: "Pod"; readonly name: string; readonly patch: object | undefined }
+  /** If `growth` is undefined, the claim is large enough. */
+  | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
+
+/**
+ * The desired NetworkPolicy. An operator that runs outside Kubernetes cannot name the source of its own traffic, so it
+ * leaves the policy unchanged.
+ */
+function desiredNetworkPolicy(
+  cluster: EtcdCluster,
+  { podNamespace }: Platform,
+  { isRestricted, areMetricsOpen }: ClusterState,
+): readonly DesiredObject[] {
+  if (podNamespace === undefined) return [];
+  const object = networkPolicy(cluster, { isRestricted, areMetricsOpen, operatorNamespace: podNamespace });
+  return [{ kind: "NetworkPolicy", name: memberObjectName(cluster.metadata.name), object }];
+}
+
+/**
+ * The desired certificate Secrets. They come before the StatefulSet, because its pods wait for them. Secrets that have
+ * fallen out of use are kept, because applications may have them mounted. Secrets that no pod mounts yet come last,
+ * because a quota may not allow all of them.
+ */
+function desiredCertificateSecrets(
+  cluster: EtcdCluster,
+  { clusterDomain }: Platform,
+  { tls }: ClusterState,
+): readonly DesiredObject[] {
+  if (!tls) return [];
+  const canIssue = tls.hasCA || cluster.spec.tls?.secrets !== undefined;
+  const isNotMountedYet = ({ ordinal }: DesiredCertificate): boolean =>
+    ordinal !== undefined && !tls.mounted.includes(ordinal);
+  return clusterCertificates(cluster, tls.outsideHosts, tls.members, clusterDomain)
+    .filter(({ purpose }) => purpose === "Authority" || (canIssue && (purpose !== "Connection" || tls.isServed)))
+    .toSorted((a, b) => Number(isNotMountedYet(a)) - Number(isNotMountedYet(b)))
+    .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
+}
+
+/** Builds every object that a cluster should have, other than its pods, in the order of creation. */
+export function buildClusterObjects(
+  cluster: EtcdCluster,
+  platform: Platform,
+  state: ClusterState,
+): readonly DesiredObject[] {
+  const account = serviceAccount(cluster, state.names.account);
+  const services = [headlessService(cluster), clientService(cluster, state.selectsIncarnation, state.selectsServing)];
+  const connection = connectionConfig(cluster, state.connection);
+  const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable);
+  const desiredStatefulSet = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);
+  return [
+    { kind: "ServiceAccount", name: account.metadata.name, object: account },
+    ...services.map((object) => ({ kind: "Service", name: object.metadata.name, object }) as const),
+    ...desiredNetworkPolicy(cluster, platform, state),
+    ...desiredCertificateSecrets(cluster, platform, state),
+    { kind: "ConfigMap", name: connection.metadata.name, object: connection },
+    { kind: "PodDisruptionBudget", name: state.names.budget, object: budget },
+    ...(desiredStatefulSet
+      ? [{ kind: "StatefulSet", name: desiredStatefulSet.metadata.name, object: desiredStatefulSet } as const]
+      : []),
+    ...state.unusedSecrets.map((name) => ({ kind: "Secret", name, certificate: undefined }) as const),
+    ...state.claims.map((claim) => {
+      return { kind: "PersistentVolumeClaim", name: claim.metadata.name, growth: claimGrowth(cluster, claim) } as const;
+    }),
+  ];
+}

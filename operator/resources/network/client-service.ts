@@ -1,0 +1,31 @@
+import { incarnationLabels } from "../../types/cluster/incarnation.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { clientServiceName, memberSelector, PORTS, LABELS } from "../../types/names.ts";
+import type { Service } from "../kubernetes-objects.ts";
+import { ownedMetadata } from "../owned-metadata.ts";
+
+/**
+ * Tells Kubernetes to lead clients to the members that serve: ready ones, which learners never are. What the spec leaves out is not
+ * written: a node port, or the class of a load balancer, is then whoever's who chose it.
+ */
+export function clientService(cluster: EtcdCluster, selectsIncarnation = true, selectsServing = false): Service {
+  const { name } = cluster.metadata;
+  const { type = "ClusterIP", annotations, labels, nodePort, ...passthroughFields } = cluster.spec.service ?? {};
+  const metadata = ownedMetadata(cluster, clientServiceName(name));
+  const port = { name: "client", port: PORTS.client, targetPort: "client", protocol: "TCP" } as const;
+  return {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { ...metadata, labels: { ...labels, ...metadata.labels }, ...(annotations && { annotations }) },
+    spec: {
+      type,
+      selector: {
+        ...memberSelector(name),
+        ...(selectsIncarnation && incarnationLabels(cluster)),
+        ...(selectsServing && { [LABELS.serving]: "true" }),
+      },
+      ports: [{ ...port, ...(nodePort !== undefined && { nodePort }) }],
+      ...passthroughFields,
+    },
+  };
+}

@@ -1,0 +1,24 @@
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { memberSelector, peerServiceName, PORTS } from "../../types/names.ts";
+import type { Service } from "../kubernetes-objects.ts";
+import { ownedMetadata } from "../owned-metadata.ts";
+
+/** Tells Kubernetes to give every pod a name of its own, also before it is ready: members have to meet to become ready. */
+export function headlessService(cluster: EtcdCluster): Service {
+  const { name } = cluster.metadata;
+  return {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: ownedMetadata(cluster, peerServiceName(name)),
+    spec: {
+      type: "ClusterIP",
+      clusterIP: "None",
+      publishNotReadyAddresses: true,
+      selector: memberSelector(name),
+      ports: [
+        { name: "client", port: PORTS.client, targetPort: "client", protocol: "TCP" },
+        { name: "peer", port: PORTS.peer, targetPort: "peer", protocol: "TCP" },
+      ],
+    },
+  };
+}

@@ -1,0 +1,89 @@
+import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
+import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
+import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
+import { FIELD_MANAGER, LABELS, sourceJobName } from "../../types/names.ts";
+import { backupCommand, findCommand, type StoredSnapshot } from "../jobs/backup-commands.ts";
+import { jobLimits } from "../jobs/job-limits.ts";
+import type { Job, Labels } from "../kubernetes-objects.ts";
+import { DATA_VOLUME } from "../storage/member-claim.ts";
+import type { Platform } from "../platform.ts";
+import { withPodMetadata } from "../pod/pod-metadata.ts";
+import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from "../jobs/store-access.ts";
+import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
+import { ownerReference } from "../owned-metadata.ts";
+
+/** With the pauses between them about an hour: so long a store that does not answer is waited for. */
+const RETRIES = 13;
+/** Its result is in the restore's status long before. */
+const TTL_SECONDS = 3600;
+/** A finished pod keeps the claims that it names from being deleted. */
+const TTL_WITH_CLAIM_SECONDS = 30;
+
+/** What is to be found out before a restore begins. */
+export type SourceTask =
+  /** The newest backup of a cluster. */
+  | { readonly purpose: "find" }
+  /** Whether a snapshot is there and intact, and whether one node can use both the store and the claim that will get the data. */
+  | ({ readonly purpose: "check"; readonly claimName?: string } & StoredSnapshot);
+
+/** What a Job of a restore's source works on. */
+export interface SourceJobInputs {
+  readonly task: SourceTask;
+  readonly store: EtcdBackupStore;
+  /** Of the cluster that is to get the data: the Job runs where its members may run. */
+  readonly cluster: Pick<EtcdClusterTemplate, "image" | "scheduling" | "podMetadata">;
+}
+
+/** Tells Kubernetes to look into the store of a restore: only Jobs have its keys. */
+export function sourceJob(restore: EtcdRestore, { task, store, cluster }: SourceJobInputs, platform: Platform): Job {
+  const { name, namespace, uid } = restore.metadata;
+  const { clusterName } = restore.spec;
+  const { purpose } = task;
+  const labels: Labels = {
+    [LABELS.name]: "kvorum",
+    [LABELS.instance]: clusterName,
+    [LABELS.component]: purpose,
+    [LABELS.managedBy]: FIELD_MANAGER,
+    [LABELS.cluster]: clusterName,
+    [LABELS.restore]: name,
+  };
+  const access = (purpose === "find" ? storeAccess : snapshotAccess)(store, "Read");
+  const command = task.purpose === "find" ? findLatestCommand(restore, access) : verifyCommand(task, access);
+  const pod = storeJobPod({ name: purpose, command, access, cluster, resources: jobResources(store) }, platform);
+  const claimName = task.purpose === "check" ? task.claimName : undefined;
+  // The scheduler honors the topology of every volume in a pod. The kubelet skips a volume that no container mounts.
+  const targetVolumes = claimName === undefined ? [] : [{ name: DATA_VOLUME, persistentVolumeClaim: { claimName } }];
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: sourceJobName(name, uid, purpose),
+      namespace,
+      labels,
+      ownerReferences: [ownerReference(restore)],
+    },
+    spec: {
+      ...jobLimits(purpose),
+      backoffLimit: RETRIES,
+      ttlSecondsAfterFinished: claimName === undefined ? TTL_SECONDS : TTL_WITH_CLAIM_SECONDS,
+      template: {
+        metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster),
+        spec: { ...pod, volumes: [...pod.volumes, ...targetVolumes] },
+      },
+    },
+  };
+}
+
+function findLatestCommand({ metadata, spec }: EtcdRestore, access: StoreAccess): readonly string[] {
+  const { latest } = spec.source;
+  const cluster = {
+    namespace: latest?.namespace ?? metadata.namespace,
+    cluster: latest?.clusterName ?? spec.clusterName,
+    ...(latest?.clusterUID !== undefined && { clusterUid: latest.clusterUID }),
+  };
+  return findCommand(cluster, access);
+}
+
+function verifyCommand({ key, sha256 }: StoredSnapshot, access: StoreAccess): readonly string[] {
+  return backupCommand({ purpose: "verify", key, ...(sha256 !== undefined && { sha256 }) }, access);
+}

@@ -1,0 +1,65 @@
+import { ANNOTATIONS } from "../../types/names.ts";
+import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
+import type { EtcdRelease } from "../pod/etcd-release.ts";
+
+const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"];
+const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
+
+/** What a cluster records on its claims, because they outlive every other object. */
+export interface ClaimRecord {
+  /** Undefined if no claim has a record. */
+  readonly tlsMode: TlsMode | undefined;
+  readonly authorityDigest: string | undefined;
+  readonly release: EtcdRelease | undefined;
+  /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
+  readonly isRestricted: boolean | undefined;
+  readonly autoGrowSize: string | undefined;
+  /** Names of the in-place restores that have completed on the data. */
+  readonly restores: readonly string[];
+}
+
+/** The part of a claim that holds the record. */
+export interface AnnotatedClaim {
+  readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
+}
+
+/** A merge patch that brings a claim's record up to date. */
+export interface RecordPatch {
+  readonly metadata: { readonly annotations: Readonly<Record<string, string>> };
+}
+
+/** Merges the records of several claims. If they disagree, the strictest setting and the newest release count. */
+export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
+  const annotationValues = (key: string): readonly string[] =>
+    claims.flatMap((claim) => claim.metadata.annotations?.[key] ?? []);
+  const modes = annotationValues(ANNOTATIONS.tlsMode);
+  const [releases, restricted] = [
+    annotationValues(ANNOTATIONS.compatibility),
+    annotationValues(ANNOTATIONS.restricted),
+  ];
+  return {
+    release: NEWEST_FIRST.find((release) => releases.includes(release)),
+    isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
+    tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
+    authorityDigest: annotationValues(ANNOTATIONS.authorityDigest)[0],
+    autoGrowSize: annotationValues(ANNOTATIONS.autoGrowSize)[0],
+    restores: annotationValues(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
+  };
+}
+
+/** The patch that writes the record on a claim; undefined if the claim has it already. */
+export function recordPatch(
+  { tlsMode, authorityDigest, release, isRestricted, autoGrowSize, restores }: ClaimRecord,
+  { metadata }: AnnotatedClaim,
+): RecordPatch | undefined {
+  const annotations: Readonly<Record<string, string>> = {
+    ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
+    ...(authorityDigest !== undefined && { [ANNOTATIONS.authorityDigest]: authorityDigest }),
+    ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),
+    ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
+    ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),
+    ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
+  };
+  const isUpToDate = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);
+  return isUpToDate ? undefined : { metadata: { annotations } };
+}

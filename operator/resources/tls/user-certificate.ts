@@ -1,0 +1,25 @@
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import { clientUrl } from "../../types/names.ts";
+import { userName } from "../../types/user/user-names.ts";
+import type { DesiredCertificate } from "./cluster-certificates.ts";
+
+/** The certificate by which members know a user, in a Secret of the EtcdUser's name. */
+export function userCertificate(
+  user: EtcdUser,
+  { metadata }: Pick<EtcdCluster, "metadata">,
+  password?: string,
+): DesiredCertificate {
+  return {
+    purpose: "Connection",
+    secret: user.metadata.name,
+    commonName: userName(user),
+    // The JSON gateway refuses a certificate that names a user.
+    isAnonymous: password !== undefined,
+    hosts: [],
+    extraData: {
+      endpoints: clientUrl(metadata, true),
+      ...(password !== undefined && { username: userName(user), password }),
+    },
+  };
+}

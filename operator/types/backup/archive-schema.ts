@@ -1,0 +1,125 @@
+import { DURATION, DURATION_PATTERN } from "../schema/duration.ts";
+import type { FromSchema, Schema } from "../schema/schema.ts";
+import { counter, text, time } from "../schema/status-fields.ts";
+
+/** `EtcdBackupSchedule.spec.archive`. */
+export const ARCHIVE = {
+  type: "object",
+  description:
+    "Runs an archiver that writes every change to the store, so that you can restore any moment since a backup. The store must be a bucket, a container or a ReadWriteMany volume.",
+  properties: {
+    period: {
+      ...DURATION,
+      description: "How often the archiver uploads. If the whole cluster is lost, so are the writes of one period.",
+      default: "10s",
+      "x-kubernetes-validations": [
+        {
+          rule: `self.matches('${DURATION_PATTERN}') && duration(self) >= duration('1s') && duration(self) <= duration('2m')`,
+          message: "archive.period must be a duration from 1s to 2m",
+        },
+      ],
+    },
+    keep: {
+      ...DURATION,
+      description: "How far back the archive reaches at least, provided that the retention keeps a backup of that age.",
+      default: "168h",
+    },
+  },
+} as const satisfies Schema;
+
+/** How many untimed spans the status lists. With more, `recoverableFrom` moves past the oldest ones. */
+export const MAX_UNTIMED_SPANS = 32;
+
+/** `EtcdBackupSchedule.status.archive`. */
+export const ARCHIVE_STATUS = {
+  type: "object",
+  description: "What the archive holds of the cluster's current data.",
+  properties: {
+    clusterID: text(
+      "The ID of the archived cluster, in hex. An in-place restore or a recovery starts another archive.",
+    ),
+    recoverableFrom: time("The earliest time from which the archive has no gap. Absent until a backup starts it."),
+    time: time("The latest time that can be restored."),
+    revision: counter("The latest revision that can be restored."),
+    untimed: {
+      type: "array",
+      description:
+        "The spans in the window during which the archiver could not see the cluster. Their writes can be restored by revision, but not by time.",
+      maxItems: MAX_UNTIMED_SPANS,
+      "x-kubernetes-list-type": "atomic",
+      items: {
+        type: "object",
+        description: "One span. Both of its ends can be restored.",
+        required: ["from", "to"],
+        properties: {
+          from: time("When the archiver last saw the cluster."),
+          to: time("When the archiver saw the cluster again."),
+        },
+      },
+    },
+    lagSeconds: counter(
+      "For how long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.",
+    ),
+    lastGap: text(
+      "The newest revisions that were compacted before the archiver read them, or whose segments are lost.",
+    ),
+    skippedBackups: counter("The number of backups whose manifest cannot be read. The archiver's log names them."),
+    previous: {
+      type: "object",
+      description: "Where the archive of the data before the last in-place restore or recovery ends.",
+      required: ["clusterID"],
+      properties: {
+        clusterID: text("The ID of the cluster that had those data, in hex."),
+        revision: counter("The latest revision of those data that could be restored when their archive ended."),
+      },
+    },
+  },
+} as const satisfies Schema;
+
+/** `EtcdBackup.spec.fromArchive`. */
+export const FROM_ARCHIVE = {
+  type: "object",
+  description:
+    "Builds the snapshot from the store's archive instead of taking it from the cluster, which need not exist. Without time and revision, it has the newest archived revision.",
+  properties: {
+    time: time("The moment to restore, in RFC 3339. The snapshot has no write that was made after it."),
+    revision: { type: "integer", format: "int64", description: "The revision to restore.", minimum: 1 },
+    namespace: {
+      type: "string",
+      description: "The namespace of the archived cluster. Defaults to this object's namespace.",
+      maxLength: 63,
+    },
+    clusterUID: {
+      type: "string",
+      description: "The UID of the EtcdCluster, if several have had this name.",
+      maxLength: 64,
+    },
+    clusterID: {
+      type: "string",
+      description: "The cluster ID in hex, if the cluster has had several.",
+      maxLength: 16,
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "!has(self.time) || !has(self.revision)",
+      message: "set fromArchive.time or fromArchive.revision, not both",
+    },
+  ],
+} as const satisfies Schema;
+
+export type ArchiveStatus = FromSchema<typeof ARCHIVE_STATUS>;
+export type ArchiveTarget = FromSchema<typeof FROM_ARCHIVE>;
+
+/** What an archiver reports on its port, at `/state`. */
+export interface ArchiverState {
+  readonly archive: ArchiveStatus;
+  /** Set while the archive needs a backup out of turn: why. */
+  readonly backupCause?: string;
+  /** Set if no window reaches the last archived revision, so that new writes cannot be restored. */
+  readonly isInterrupted?: boolean;
+  /** Why the archive lacks the revisions in `lastGap`. */
+  readonly gapCause?: string;
+  /** Why the archiver cannot read the cluster or write to the store. */
+  readonly problem?: { readonly reason: string; readonly message: string };
+}

@@ -1,0 +1,43 @@
+import { cronSchedule } from "../schema/cron.ts";
+import type { FromSchema, Schema } from "../schema/schema.ts";
+import { counter, text, time } from "../schema/status-fields.ts";
+
+/** `EtcdBackupSchedule.spec.rehearsal`. */
+export const REHEARSAL = {
+  type: "object",
+  description:
+    "Restores a backup in a throwaway Job, starts a member on it and compares its hash. The condition Restorable shows the result.",
+  required: ["schedule"],
+  properties: {
+    schedule: cronSchedule(
+      "When to rehearse, in the format and the time zone of spec.schedule. The first rehearsal follows the first backup.",
+    ),
+  },
+} as const satisfies Schema;
+
+/** `EtcdBackupSchedule.status.rehearsal`. */
+export const REHEARSAL_STATUS = {
+  type: "object",
+  description: "The state of the rehearsals.",
+  properties: {
+    nextTime: time("When the next rehearsal is due."),
+    backup: text("The EtcdBackup of the last rehearsal that ended, whatever its result."),
+    jobUID: text("The UID of that rehearsal's Job."),
+  },
+} as const satisfies Schema;
+
+/** `EtcdBackupSchedule.status.lastRehearsal`. */
+export const LAST_REHEARSAL = {
+  type: "object",
+  description: "The last rehearsal that passed. The retention policy keeps its backup.",
+  required: ["backup", "revision", "time", "seconds"],
+  properties: {
+    backup: text("The EtcdBackup that was restored."),
+    revision: counter("The revision of that backup."),
+    time: time("When the member was ready."),
+    seconds: counter("The time from the creation of the Job until the member was ready."),
+  },
+} as const satisfies Schema;
+
+export type RehearsalStatus = FromSchema<typeof REHEARSAL_STATUS>;
+export type LastRehearsal = FromSchema<typeof LAST_REHEARSAL>;

@@ -1,0 +1,27 @@
+import type { Rule, Schema } from "../schema/schema.ts";
+
+/** `spec.auth`. */
+export const AUTH = {
+  type: "object",
+  description:
+    "Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting.",
+  required: ["enabled"],
+  properties: {
+    enabled: {
+      type: "boolean",
+      description:
+        "If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.",
+    },
+  },
+} as const satisfies Schema;
+
+/**
+ * Without a certificate the operator could not look after the members any more. A new cluster has TLS without a word; one that
+ * has none is told so in its status, which a rule about the spec cannot ask.
+ */
+export const AUTH_REQUIRES_TLS_RULE: Rule = {
+  rule: "!has(self.auth) || !self.auth.enabled || !has(self.tls) || !has(self.tls.mode) || self.tls.mode == 'Required'",
+  message:
+    "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate: set tls.mode to Required, or auth.enabled to false",
+  fieldPath: ".auth",
+};

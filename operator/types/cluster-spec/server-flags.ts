@@ -1,0 +1,85 @@
+import type { Schema } from "../schema/schema.ts";
+
+/** Flags of the server that have a field in the spec, and that field. */
+const SPEC_FIELD_BY_FLAG = {
+  "heartbeat-interval": "spec.server.heartbeatInterval",
+  "election-timeout": "spec.server.electionTimeout",
+  "quota-backend-bytes": "spec.server.quotaBackendBytes",
+  "snapshot-count": "spec.server.snapshotCount",
+  "auto-compaction-mode": "spec.server.autoCompaction.mode",
+  "auto-compaction-retention": "spec.server.autoCompaction.retention",
+} as const;
+
+/** Flags that only the operator may set: who a member is, where it listens and stores, how it joins, how safe it is. */
+const OPERATOR_FLAGS = [
+  "name",
+  "data-dir",
+  "wal-dir",
+  "config-file",
+  "listen-peer-urls",
+  "listen-client-urls",
+  "listen-client-http-urls",
+  "listen-metrics-urls",
+  "initial-advertise-peer-urls",
+  "advertise-client-urls",
+  "initial-cluster",
+  "initial-cluster-state",
+  "initial-cluster-token",
+  "strict-reconfig-check",
+  "max-learners",
+  "force-new-cluster",
+  "unsafe-no-fsync",
+] as const;
+
+/** Beginnings of flags that only the operator may set: other ways to find members, and TLS. */
+const OPERATOR_FLAG_PREFIXES = ["discovery", "peer-", "client-", "tls-", "force-new-cluster-"] as const;
+
+/** More flags of TLS, which a later version of this API turns on as a whole. */
+const TLS_FLAGS = ["cert-file", "key-file", "trusted-ca-file", "auto-tls", "self-signed-cert-validity"] as const;
+
+const managedFlagList = [...OPERATOR_FLAGS, ...TLS_FLAGS].map((flag) => `'${flag}'`).join(", ");
+const prefixChecks = OPERATOR_FLAG_PREFIXES.map((prefix) => `!self.name.startsWith('${prefix}')`).join(" && ");
+const fieldMapEntries = Object.entries(SPEC_FIELD_BY_FLAG)
+  .map(([flag, field]) => `'${flag}': '${field}'`)
+  .join(", ");
+
+/** `spec.server.extraArgs`: whatever else the server can be told. */
+export const EXTRA_ARGS = {
+  type: "array",
+  description: "Additional server flags that have no field in this spec. See docs/server/flags.md.",
+  maxItems: 32,
+  "x-kubernetes-list-type": "map",
+  "x-kubernetes-list-map-keys": ["name"],
+  items: {
+    type: "object",
+    required: ["name", "value"],
+    properties: {
+      name: {
+        type: "string",
+        description: "The flag name without leading dashes, such as max-txn-ops.",
+        maxLength: 64,
+        "x-kubernetes-validations": [
+          {
+            rule: "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",
+            message: "must be a flag name without leading dashes or a value, such as max-txn-ops",
+          },
+        ],
+      },
+      value: { type: "string", description: "The flag value, such as 256 or true.", maxLength: 1024 },
+    },
+    "x-kubernetes-validations": [
+      {
+        rule: `!(self.name in {${fieldMapEntries}})`,
+        message: "this flag has its own field in spec.server: set that field instead",
+        messageExpression: `'--' + self.name + ' has its own field: set ' + {${fieldMapEntries}}[self.name] + ' instead'`,
+        fieldPath: ".name",
+      },
+      {
+        rule: `!(self.name in [${managedFlagList}]) && ${prefixChecks}`,
+        message: "this flag is managed by the operator: remove it",
+        messageExpression: "'--' + self.name + ' is managed by the operator: remove it'",
+        fieldPath: ".name",
+      },
+    ],
+  },
+} as const satisfies Schema;

@@ -1,0 +1,91 @@
+import { QUANTITY } from "../schema/quantity.ts";
+import type { Rule, Schema } from "../schema/schema.ts";
+
+const hasAutomaticRenewal = (storage: string): string =>
+  `(has(${storage}.renewal) && ${storage}.renewal == 'Automatic')`;
+
+/**
+ * For the whole object: a size that was asked for and that no volume has got may be taken back. Only a change of the spec is
+ * judged, so that a status can always be written. An increase is always accepted, because a volume can be larger than requested.
+ */
+export const NO_VOLUME_SHRINK_RULE: Rule = {
+  rule: `${hasAutomaticRenewal("self.spec.storage")} || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))`,
+  message:
+    "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or set storage.renewal to Automatic to replace the volumes",
+  fieldPath: ".spec.storage.size",
+};
+
+/**
+ * For the whole object: smaller volumes must hold the data below 80% of a quota of half their size. The sizes in the status
+ * can be a minute old, so the operator checks again.
+ *
+ * The list of one element parses the quantity once. On Kubernetes 1.29, a quantity inside the loop exceeds the cost budget,
+ * and so does `max()` on the result of `map`.
+ */
+export const DATA_FITS_RULE: Rule = {
+  rule: `!${hasAutomaticRenewal("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))`,
+  message:
+    "the data does not fit into storage.size: use at least 2.5 times the dbSizeInUseBytes in status.members, or delete keys and compact first",
+  fieldPath: ".spec.storage.size",
+};
+
+/** `spec.storage`: the volume of each member. */
+export const STORAGE = {
+  type: "object",
+  description: "The persistent volume of each member.",
+  default: {},
+  properties: {
+    size: {
+      ...QUANTITY,
+      description:
+        "The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size needs renewal: Automatic.",
+      default: "10Gi",
+      "x-kubernetes-validations": [
+        {
+          rule: "isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))",
+          message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the WAL alone needs 128Mi",
+        },
+      ],
+    },
+    storageClassName: {
+      type: "string",
+      description:
+        "The StorageClass of the volumes. Defaults to the default StorageClass. A change needs renewal: Automatic.",
+      maxLength: 253,
+    },
+    renewal: {
+      type: "string",
+      description:
+        "With Automatic, the operator replaces each volume that has another StorageClass, is too large, cannot be expanded, or is of another generation. It replaces one member at a time, deletes the old PVC, and needs three members. Defaults to Disabled.",
+      enum: ["Automatic", "Disabled"],
+    },
+    generation: {
+      type: "integer",
+      format: "int32",
+      description:
+        "Increase this number to replace all volumes, for example to move to other zones. An increase needs renewal: Automatic.",
+      minimum: 0,
+    },
+    autoGrow: {
+      type: "object",
+      description:
+        "Expands the volumes by half when the database reaches 80% of its quota, and keeps the quota at half of the volume. Each growth restarts the members one at a time. The StorageClass must allow expansion.",
+      required: ["limit"],
+      properties: { limit: { ...QUANTITY, description: "The largest size to which the operator expands a volume." } },
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      // The old value counts too, so that a change that set both fields can be reverted at once.
+      rule: `${hasAutomaticRenewal("self")} || ${hasAutomaticRenewal("oldSelf")} || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')`,
+      message:
+        "storage.storageClassName is immutable: revert the change, or set storage.renewal to Automatic to replace the volumes",
+      fieldPath: ".storageClassName",
+    },
+    {
+      rule: `${hasAutomaticRenewal("self")} || !has(self.generation) || self.generation <= (has(oldSelf.generation) ? oldSelf.generation : 0)`,
+      message: "a higher storage.generation replaces all volumes: set storage.renewal to Automatic to allow that",
+      fieldPath: ".generation",
+    },
+  ],
+} as const satisfies Schema;

@@ -1,0 +1,220 @@
+import { CONDITIONS } from "../condition.ts";
+import { MAINTENANCE_STATUS } from "../cluster-spec/maintenance-schema.ts";
+import { referenceTo } from "../schema/reference.ts";
+import type { FromSchema, Schema } from "../schema/schema.ts";
+import { count, counter, flag, text, time } from "../schema/status-fields.ts";
+import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
+import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
+
+const OPERATION = {
+  type: "object",
+  description:
+    "The operation in progress. The operator records it before acting, so that it can resume after a restart.",
+  required: ["type", "phase", "target", "startedAt", "attempt"],
+  properties: {
+    type: {
+      type: "string",
+      description: "The type of the operation.",
+      enum: ["Bootstrap", "ScaleUp", "ScaleDown", "Replace", "Renew", "Rollout", "Hibernate", "Resume", "Delete"],
+    },
+    phase: text("The current step of the operation."),
+    target: text("The affected pod, or the cluster's name if the operation affects all pods."),
+    memberID: text("The ID of the affected member, in hex."),
+    podUid: text("The UID of the pod that received the permit to join as this member."),
+    startedAt: time("When the operation started."),
+    attempt: count("The number of the current attempt at this step, starting at 1."),
+  },
+} as const satisfies Schema;
+
+const RESTORING = {
+  type: "object",
+  description: "The in-place restore in progress. The operator records it before it stops the pods.",
+  required: ["restoreUID", "storeRef", "key", "startedAt"],
+  properties: {
+    restoreUID: text("The UID of the EtcdRestore, or a unique name for a recovery."),
+    recoveryID: text("For a recovery, the digest of the spec.recovery that requested it."),
+    volumes: {
+      type: "array",
+      description:
+        "For a recovery, the ordinals of the members that were not running. Their volumes are backed up first.",
+      maxItems: 32,
+      items: counter("A pod ordinal."),
+      "x-kubernetes-list-type": "atomic",
+    },
+    storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
+    key: text("The snapshot's key in the store."),
+    sha256: text("The SHA-256 checksum of the stored snapshot."),
+    startedAt: time("When the restore started."),
+    formerClusterID: text(
+      "The previous cluster ID, in hex. That cluster resumes if the restore fails. Absent if another restore has already removed its data.",
+    ),
+    formerLife: text(
+      "The incarnation that the volumes belonged to before the restore, if it was not this object's UID.",
+    ),
+  },
+} as const satisfies Schema;
+
+const MEMBER = {
+  type: "object",
+  required: ["name", "phase", "healthy"],
+  properties: {
+    name: text("The name of the pod."),
+    id: text("The member ID, in hex, as printed by etcdctl."),
+    role: {
+      type: "string",
+      description: "The member's role. A Learner receives data but does not vote.",
+      enum: ["Leader", "Follower", "Learner"],
+    },
+    phase: {
+      type: "string",
+      description:
+        "Missing: the member has no pod. Unreachable: the pod does not respond. Waiting: the pod is waiting for a permit to start. Running: the member has started.",
+      enum: ["Missing", "Unreachable", "Waiting", "Running"],
+    },
+    healthy: flag("Whether the member serves a linearizable read."),
+    version: text("The Kvorum version that the member runs."),
+    dbSizeBytes: counter("The size of the member's database in bytes."),
+    dbSizeInUseBytes: counter(
+      "The size of the member's database in bytes, excluding space that defragmentation would free.",
+    ),
+    volumeFreeBytes: counter("The free space on the member's volume in bytes, rounded up to two significant digits."),
+    revision: counter("The member's revision. Without a quorum, this is the last recorded value."),
+    lastContactTime: time(
+      "When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.",
+    ),
+    raftTerm: counter("The member's Raft term."),
+    raftIndex: counter("The index of the last committed entry in the member's Raft log."),
+    message: text("Why the member is unhealthy, or what it is waiting for."),
+    lastTransitionTime: time("When the phase last changed."),
+  },
+} as const satisfies Schema;
+
+/** `EtcdCluster.status`. */
+export const ETCD_CLUSTER_STATUS = {
+  type: "object",
+  description: "The observed state of the cluster.",
+  // Before the operator has looked, tools that know nothing of this kind take it for not ready (kstatus).
+  default: { observedGeneration: -1 },
+  properties: {
+    observedGeneration: counter("The metadata.generation that this status is based on."),
+    replicas: count("The number of pods."),
+    readyReplicas: count("The number of pods that serve clients."),
+    selector: text("The label selector of the pods, for the scale subresource."),
+    voters: count("The number of voting members."),
+    learners: count("The number of learners."),
+    volumeSize: {
+      type: "string",
+      maxLength: 32,
+      description: "The capacity of the members' volumes. If they differ, the smallest. Absent until a PVC is bound.",
+    },
+    autoGrowSize: text(
+      "The volume size that spec.storage.autoGrow has reached. It remains when autoGrow is removed, so that new members get volumes of this size.",
+    ),
+    maintenance: MAINTENANCE_STATUS,
+    clusterID: text("The cluster ID, in hex. Only an in-place restore or a recovery changes it."),
+    life: text(
+      "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
+    ),
+    restoring: RESTORING,
+    takeOver: TAKE_OVER_STATUS,
+    highestRevision: counter(
+      "The highest revision that the operator has recorded. An in-place restore starts well above it, even if all volumes are lost.",
+    ),
+    quorumLostAt: time("When the operator detected the loss of quorum. Absent while the cluster is available."),
+    seed: {
+      type: "object",
+      description:
+        "The pod that is permitted to bootstrap the cluster. The operator records it before sending the permit, so that only one pod receives it.",
+      required: ["podUid", "grantedAt", "started"],
+      properties: {
+        podUid: text("The UID of the pod."),
+        grantedAt: time("When the permit was granted."),
+        started: flag("Whether the operator has seen the member running."),
+      },
+    },
+    leader: text("The pod that is the leader. Empty while the operator sees no quorum."),
+    version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
+    etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
+    storageVersion: text("The etcd storage version of the data: the highest among the members that respond."),
+    endpoints: {
+      type: "object",
+      description: "The addresses of the cluster.",
+      required: ["client"],
+      properties: {
+        client: text("The client URL inside the Kubernetes cluster, for example for etcdctl --endpoints."),
+        external: text(
+          "The client URLs outside the Kubernetes cluster: the load balancer's address, or the members' nodes with the node port. Absent if spec.service.type is ClusterIP or no address is assigned yet.",
+        ),
+      },
+    },
+    restricted: flag(
+      "Whether the operator maintains a NetworkPolicy for the members, unless spec.access.networkPolicy is None.",
+    ),
+    tls: {
+      type: "object",
+      description: "The state of TLS between clients and members.",
+      required: ["mode"],
+      properties: {
+        mode: TLS_MODE_STATUS,
+        plainConnections: counter(
+          "In mode Optional, the number of open plaintext client connections, which mode Required would close. Absent unless every member has responded.",
+        ),
+        notice: text(
+          "What an adoption changed for clients, such as a new CA. Shown until spec.bootstrap.adopt is removed.",
+        ),
+        renewalAt: time("When the next automatic certificate renewal is due."),
+        expiresAt: time("When the first certificate expires unless it is renewed."),
+        authorityChange: {
+          type: "string",
+          description:
+            "The phase of a CA rotation. Announcing: some Secrets do not trust the new CA yet. Introducing: all Secrets trust it, and applications have 90 days to load it. Retiring: the new CA signs certificates, and a previous CA is still trusted.",
+          enum: ["Announcing", "Introducing", "Retiring"],
+        },
+      },
+    },
+    auth: {
+      type: "object",
+      description:
+        "The state of authentication. The operator checks it if spec.auth is set, and before it disables TLS.",
+      required: ["enabled"],
+      properties: { enabled: flag("Whether authentication is enabled.") },
+    },
+    operation: OPERATION,
+    members: {
+      type: "array",
+      description: "The members, one entry per pod.",
+      maxItems: 32,
+      "x-kubernetes-list-type": "map",
+      "x-kubernetes-list-map-keys": ["name"],
+      items: MEMBER,
+    },
+    lastBackup: {
+      type: "object",
+      description: "The most recent successful backup.",
+      required: ["name", "revision", "time"],
+      properties: {
+        name: text("The name of the EtcdBackup."),
+        revision: counter("The revision of the snapshot."),
+        time: time("When the backup completed."),
+      },
+    },
+    conditions: CONDITIONS,
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : (has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID)) || (has(self.takeOver) && self.takeOver.phase == 'GivenBack'))",
+      message:
+        "clusterID can change only when an in-place restore or a recovery starts, because it identifies the cluster's data",
+      fieldPath: ".clusterID",
+    },
+  ],
+} as const satisfies Schema;
+
+/** What a cluster is. */
+export type EtcdClusterStatus = FromSchema<typeof ETCD_CLUSTER_STATUS>;
+
+/** The operation in flight, as `status.operation` has it. */
+export type ClusterOperation = FromSchema<typeof OPERATION>;
+
+/** One member, as `status.members` has it. */
+export type MemberStatus = FromSchema<typeof MEMBER>;

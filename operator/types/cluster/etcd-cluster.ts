@@ -1,0 +1,122 @@
+import { ETCD_CLUSTER_SPEC } from "./etcd-cluster-spec.ts";
+import type { EtcdClusterSpec } from "./etcd-cluster-spec.ts";
+import { ETCD_CLUSTER_STATUS } from "./etcd-cluster-status.ts";
+import type { EtcdClusterStatus } from "./etcd-cluster-status.ts";
+import { AGE, conditionColumn } from "../kind.ts";
+import type { KindDefinition } from "../kind.ts";
+import { nameRule } from "../schema/name-rule.ts";
+import type { CustomResource } from "../object-meta.ts";
+import { STORAGE_DOWNGRADE_RULE } from "../cluster-spec/server-schema.ts";
+import type { Rule } from "../schema/schema.ts";
+import { DATA_FITS_RULE, NO_VOLUME_SHRINK_RULE } from "../cluster-spec/storage-schema.ts";
+import { TAKE_OVER_IN_PROGRESS_RULE } from "../cluster-spec/takeover-schema.ts";
+
+/**
+ * Longest name of a cluster. The StatefulSet controller labels pods with the cluster's name, a dash and a hash of ten
+ * characters, and a label has at most 63.
+ */
+export const CLUSTER_NAME_MAX = 52;
+
+/**
+ * Refuses new clusters only: the API server drops the status of what is created, and gives one by default to what is stored.
+ * (`optionalOldSelf` needs Kubernetes 1.30.) The volumes of a deleted cluster can be adopted under no other name than its own.
+ */
+const RESERVED_NAME_RULE: Rule = {
+  rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))",
+  message:
+    "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster",
+};
+
+/** A cluster of Kvorum servers. */
+export type EtcdCluster = CustomResource<"EtcdCluster", EtcdClusterSpec, EtcdClusterStatus>;
+
+/** The conditions of a cluster. */
+export const CLUSTER_CONDITIONS = {
+  Ready: "The cluster matches its spec and is available. helm --wait, Flux and Argo CD wait for this condition.",
+  Available: "The cluster serves linearizable reads and writes.",
+  Progressing: "The operator is changing the cluster to match its spec. The message shows what it is waiting for.",
+  Degraded: "A member is unhealthy, or the cluster needs manual intervention.",
+  QuorumHealthy:
+    "A majority of the voters is healthy. While this is False, the operator removes no member and deletes no volume on its own.",
+  RecoveryPossible:
+    "The quorum is lost, and the cluster can be rebuilt from a surviving member. The message shows the values to set.",
+  BackupReady: "The last backup succeeded, and the store is reachable.",
+  SpaceLow: "The database has reached 80% of its quota. The message shows what to set.",
+  Hibernated: "The cluster is scaled to 0, and its data is kept.",
+  Paused: "The operator makes no changes to the cluster, because spec.paused is true.",
+} as const;
+
+/** The type of a cluster's condition. */
+export type ClusterConditionType = keyof typeof CLUSTER_CONDITIONS;
+
+/** The kind as the API server learns it. */
+export const ETCD_CLUSTER: KindDefinition = {
+  kind: "EtcdCluster",
+  plural: "etcdclusters",
+  singular: "etcdcluster",
+  shortNames: ["etcd"],
+  schema: {
+    type: "object",
+    description: "EtcdCluster is a cluster of etcd-compatible Kvorum servers.",
+    required: ["spec"],
+    properties: { spec: ETCD_CLUSTER_SPEC, status: ETCD_CLUSTER_STATUS },
+    "x-kubernetes-validations": [
+      nameRule(
+        "EtcdCluster",
+        CLUSTER_NAME_MAX,
+        "the names of its pods and Services are derived from it, such as NAME-0 and NAME-client",
+      ),
+      TAKE_OVER_IN_PROGRESS_RULE,
+      RESERVED_NAME_RULE,
+      NO_VOLUME_SHRINK_RULE,
+      DATA_FITS_RULE,
+      STORAGE_DOWNGRADE_RULE,
+    ],
+  },
+  columns: [
+    { name: "Replicas", type: "integer", jsonPath: ".spec.replicas", description: "The desired number of members." },
+    {
+      name: "Ready",
+      type: "integer",
+      jsonPath: ".status.readyReplicas",
+      description: "The number of members that serve clients.",
+    },
+    { name: "Leader", type: "string", jsonPath: ".status.leader", description: "The pod that is the leader." },
+    { name: "Version", type: "string", jsonPath: ".status.version", description: "The Kvorum version." },
+    conditionColumn("Available", CLUSTER_CONDITIONS.Available),
+    conditionColumn("Degraded", CLUSTER_CONDITIONS.Degraded),
+    {
+      name: "Operation",
+      type: "string",
+      jsonPath: ".status.operation.type",
+      description: "The operation in progress.",
+    },
+    {
+      name: "LastBackup",
+      type: "date",
+      jsonPath: ".status.lastBackup.time",
+      description: "Time since the last backup.",
+    },
+    AGE,
+    {
+      name: "Endpoint",
+      type: "string",
+      jsonPath: ".status.endpoints.client",
+      description: "The client URL.",
+      priority: 1,
+    },
+    {
+      name: "Message",
+      type: "string",
+      jsonPath: '.status.conditions[?(@.type=="Ready")].message',
+      description: "The message of the Ready condition.",
+      priority: 1,
+    },
+  ],
+  scale: {
+    specReplicasPath: ".spec.replicas",
+    statusReplicasPath: ".status.replicas",
+    labelSelectorPath: ".status.selector",
+  },
+  hasStatus: true,
+};

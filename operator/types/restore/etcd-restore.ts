@@ -1,0 +1,186 @@
+import { CONDITIONS } from "../condition.ts";
+import { ETCD_CLUSTER_TEMPLATE } from "../cluster/etcd-cluster-spec.ts";
+import { CLUSTER_NAME_MAX } from "../cluster/etcd-cluster.ts";
+import { AGE, type KindDefinition } from "../kind.ts";
+import { nameRule } from "../schema/name-rule.ts";
+import type { CustomResource } from "../object-meta.ts";
+import { referenceTo } from "../schema/reference.ts";
+import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
+import { counter, text, time } from "../schema/status-fields.ts";
+
+const SOURCE = {
+  type: "object",
+  description:
+    "The data to restore: an EtcdBackup, a snapshot in a store (including one taken by etcd), or a cluster's latest backup in a store.",
+  properties: {
+    backupRef: referenceTo("The EtcdBackup to restore."),
+    snapshot: {
+      type: "object",
+      description: "A snapshot, identified by its store and key.",
+      required: ["storeRef", "key"],
+      properties: {
+        storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
+        key: {
+          type: "string",
+          description: "The snapshot's key, relative to the store's prefix or path.",
+          minLength: 1,
+          maxLength: 1024,
+        },
+      },
+    },
+    latest: {
+      type: "object",
+      description:
+        "The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.source shows which backup was chosen.",
+      required: ["storeRef"],
+      properties: {
+        storeRef: referenceTo("The EtcdBackupStore that holds the backups."),
+        clusterName: {
+          type: "string",
+          description: "The name of the cluster that was backed up. Defaults to spec.clusterName.",
+          maxLength: 253,
+        },
+        namespace: {
+          type: "string",
+          description: "The namespace of the cluster that was backed up. Defaults to this object's namespace.",
+          maxLength: 63,
+        },
+        clusterUID: {
+          type: "string",
+          description:
+            "The UID of the EtcdCluster, if several clusters have had the same name. Defaults to the one that was backed up last.",
+          maxLength: 64,
+        },
+      },
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "(has(self.backupRef) ? 1 : 0) + (has(self.snapshot) ? 1 : 0) + (has(self.latest) ? 1 : 0) == 1",
+      message: "set exactly one of source.backupRef, source.snapshot and source.latest",
+    },
+  ],
+} as const satisfies Schema;
+
+/** `EtcdRestore.spec`. */
+export const ETCD_RESTORE_SPEC = {
+  type: "object",
+  description: "The data to restore and the target cluster. Immutable.",
+  required: ["source", "clusterName"],
+  properties: {
+    source: SOURCE,
+    clusterName: {
+      type: "string",
+      description: "The name of the target EtcdCluster. It must not exist yet, unless inPlace is true.",
+      maxLength: 253,
+      "x-kubernetes-validations": [
+        {
+          rule: `self.size() <= ${CLUSTER_NAME_MAX} && self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
+          message: `clusterName must be a valid EtcdCluster name: at most ${CLUSTER_NAME_MAX} lower-case letters, digits and '-', starting with a letter`,
+        },
+      ],
+    },
+    inPlace: {
+      type: "boolean",
+      description:
+        "Restore into an existing EtcdCluster and replace its data. The cluster keeps its name, Services and spec, and is unavailable during the restore. The template is ignored.",
+      default: false,
+    },
+    template: {
+      ...ETCD_CLUSTER_TEMPLATE,
+      description: "The spec of the new cluster, with the fields of EtcdCluster.spec.",
+      default: {},
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace",
+      message: "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created",
+    },
+  ],
+} as const satisfies Schema;
+
+/** `EtcdRestore.status`. */
+export const ETCD_RESTORE_STATUS = {
+  type: "object",
+  description: "The observed state of the restore.",
+  properties: {
+    observedGeneration: counter("The metadata.generation that this status is based on."),
+    phase: {
+      type: "string",
+      description:
+        "The phase of the restore. Validating: the operator checks the source. Fetching: a Job restores the snapshot to the first member's volume. Seeding: the first member starts. Joining: the other members join. Verifying: the operator compares the data with the source.",
+      enum: ["Validating", "Fetching", "Seeding", "Joining", "Verifying", "Completed", "Failed"],
+    },
+    clusterUID: text("The UID of the target EtcdCluster."),
+    snapshot: {
+      type: "object",
+      description: "The snapshot that spec.source resolved to.",
+      required: ["storeRef", "key"],
+      properties: {
+        storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
+        key: text("The snapshot's key in the bucket, or its path in the volume."),
+        sha256: text("The SHA-256 checksum of the stored snapshot."),
+        revision: counter("The revision of the snapshot."),
+        clusterID: text("The ID of the cluster that the snapshot was taken from, in hex."),
+        member: text(
+          "The pod that the snapshot was taken from, if the backup named a member and did not require a quorum.",
+        ),
+      },
+    },
+    restoredRevision: counter("The revision at which the restored cluster started."),
+    startedAt: time("When the restore started."),
+    completedAt: time("When the restore completed."),
+    message: text("What the restore is waiting for, or why it failed."),
+    conditions: CONDITIONS,
+  },
+} as const satisfies Schema;
+
+/** What to restore, defaults filled in. */
+export type EtcdRestoreSpec = FromSchema<typeof ETCD_RESTORE_SPEC>;
+
+/** What to restore, as a user writes it. */
+export type EtcdRestoreSpecInput = InputOf<typeof ETCD_RESTORE_SPEC>;
+
+/** How far the restore is. */
+export type EtcdRestoreStatus = FromSchema<typeof ETCD_RESTORE_STATUS>;
+
+/** A restore of a snapshot into a new cluster. */
+export type EtcdRestore = CustomResource<"EtcdRestore", EtcdRestoreSpec, EtcdRestoreStatus>;
+
+/** The conditions of a restore. */
+export type RestoreConditionType = "Complete" | "Failed";
+
+/** The kind as the API server learns it. */
+export const ETCD_RESTORE: KindDefinition = {
+  kind: "EtcdRestore",
+  plural: "etcdrestores",
+  singular: "etcdrestore",
+  shortNames: [],
+  schema: {
+    type: "object",
+    description: "EtcdRestore restores a snapshot into a new or an existing cluster.",
+    required: ["spec"],
+    properties: { spec: ETCD_RESTORE_SPEC, status: ETCD_RESTORE_STATUS },
+    "x-kubernetes-validations": [nameRule("EtcdRestore", 63, "the name is used as a label value")],
+  },
+  columns: [
+    { name: "Cluster", type: "string", jsonPath: ".spec.clusterName", description: "The target cluster." },
+    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "The phase of the restore." },
+    {
+      name: "Revision",
+      type: "integer",
+      jsonPath: ".status.restoredRevision",
+      description: "The revision at which the restored cluster started.",
+    },
+    {
+      name: "Message",
+      type: "string",
+      jsonPath: ".status.message",
+      description: "What the restore is waiting for, or why it failed.",
+      priority: 1,
+    },
+    AGE,
+  ],
+  hasStatus: true,
+};

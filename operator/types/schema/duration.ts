@@ -1,0 +1,21 @@
+import { goDurationMs } from "../../../server/base/go-duration.ts";
+import type { Schema } from "./schema.ts";
+
+/** Go's spelling of a duration without a sign, which is metav1.Duration's: `100ms`, `1m30s`, `720h`. */
+export const DURATION_PATTERN = "^([0-9]+([.][0-9]+)?(ms|s|m|h))+$";
+
+/** A field that holds a duration. */
+export const DURATION = {
+  type: "string",
+  maxLength: 32,
+  "x-kubernetes-validations": [
+    { rule: `self.matches('${DURATION_PATTERN}')`, message: "must be a duration such as 100ms, 30s, 5m or 720h" },
+  ],
+} as const satisfies Schema;
+
+const DURATION_REGEXP = new RegExp(DURATION_PATTERN);
+
+/** The milliseconds of a duration; undefined for what is none. */
+export function durationMs(text: string): number | undefined {
+  return DURATION_REGEXP.test(text) ? goDurationMs(text) : undefined;
+}

@@ -1,0 +1,225 @@
+import { AZURE } from "./azure-store-schema.ts";
+import { AGE } from "../kind.ts";
+import type { KindDefinition } from "../kind.ts";
+import type { CustomResource } from "../object-meta.ts";
+import { referenceTo } from "../schema/reference.ts";
+import { RESOURCES } from "../cluster-spec/scheduling-schema.ts";
+import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
+import { CA_CERTIFICATE_REF, immutable, PREFIX, PROXY, RELATIVE_PATH, SERVICE_ACCOUNT } from "./store-schema.ts";
+
+const S3 = {
+  type: "object",
+  description: "Stores backups in a bucket of an S3-compatible server.",
+  required: ["bucket"],
+  properties: {
+    bucket: {
+      type: "string",
+      description: "The name of an existing bucket.",
+      maxLength: 63,
+      "x-kubernetes-validations": [
+        {
+          rule: "self.matches('^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$') && !self.contains('..') && !self.matches('^[0-9]+[.][0-9]+[.][0-9]+[.][0-9]+$')",
+          message:
+            "bucket must be a bucket name of 3 to 63 lower-case letters, digits, '-' and '.'; put a path in spec.s3.prefix",
+        },
+        immutable("bucket"),
+      ],
+    },
+    prefix: PREFIX,
+    endpoint: {
+      type: "string",
+      description: "The URL of the S3 server. Defaults to AWS.",
+      maxLength: 253,
+      "x-kubernetes-validations": [
+        {
+          rule: "isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHostname() != '' && url(self).getEscapedPath() in ['', '/'] && size(url(self).getQuery()) == 0",
+          message:
+            "endpoint must be a URL without a path, such as https://s3.example.com:9000; put the bucket in spec.s3.bucket",
+        },
+      ],
+    },
+    region: {
+      type: "string",
+      description: "The region of the bucket.",
+      default: "us-east-1",
+      maxLength: 64,
+      "x-kubernetes-validations": [
+        { rule: "self.matches('^[a-z0-9-]+$')", message: "region must be a name such as us-east-1 or eu-central-1" },
+      ],
+    },
+    forcePathStyle: {
+      type: "boolean",
+      description:
+        "If true, uses path-style URLs instead of virtual-hosted-style URLs. Most servers other than AWS require this.",
+      default: false,
+    },
+    caCertificateRef: CA_CERTIFICATE_REF,
+    proxy: PROXY,
+    credentialsSecretRef: referenceTo(
+      "The Secret with the keys accessKeyId and secretAccessKey. Set either this or serviceAccountName.",
+    ),
+    serviceAccountName: {
+      ...SERVICE_ACCOUNT,
+      description:
+        "The ServiceAccount that Jobs run as. It needs a role with access to the bucket, through an annotation such as eks.amazonaws.com/role-arn or an EKS Pod Identity association.",
+    },
+    stsEndpoint: {
+      type: "string",
+      description:
+        "The URL of an STS server, such as MinIO's, that exchanges a ServiceAccount token with the audience sts.min.io for credentials. Omit it if the cloud provider injects credentials into pods.",
+      maxLength: 253,
+      "x-kubernetes-validations": [
+        {
+          rule: "isURL(self) && url(self).getScheme() == 'https' && url(self).getHostname() != '' && size(url(self).getQuery()) == 0",
+          message:
+            "stsEndpoint must be an https URL, such as https://sts.minio-operator.svc.cluster.local:4223/sts/my-tenant",
+        },
+      ],
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "has(self.credentialsSecretRef) != has(self.serviceAccountName)",
+      message: "s3 requires credentials: set exactly one of credentialsSecretRef and serviceAccountName",
+    },
+    {
+      rule: "!has(self.stsEndpoint) || has(self.serviceAccountName)",
+      message: "stsEndpoint requires serviceAccountName, because it issues credentials to a ServiceAccount",
+    },
+    {
+      rule: "!has(self.caCertificateRef) || (has(self.endpoint) && (self.endpoint.startsWith('https:') || has(self.stsEndpoint)))",
+      message: "caCertificateRef requires TLS: set endpoint to an https URL, or remove caCertificateRef",
+    },
+  ],
+} as const satisfies Schema;
+
+const VOLUME = {
+  type: "object",
+  description: "Stores backups on an existing PersistentVolumeClaim.",
+  required: ["claimName"],
+  properties: {
+    claimName: {
+      type: "string",
+      description: "The name of the PersistentVolumeClaim, in the same namespace.",
+      maxLength: 253,
+      "x-kubernetes-validations": [
+        {
+          rule: "self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')",
+          message: "claimName must be the name of a PersistentVolumeClaim, such as backups",
+        },
+        immutable("claimName"),
+      ],
+    },
+    path: {
+      type: "string",
+      description: "The directory within the volume.",
+      default: "",
+      maxLength: 256,
+      "x-kubernetes-validations": [
+        {
+          rule: RELATIVE_PATH,
+          message:
+            "path must be a directory within the volume, without a leading or trailing '/' and without '..', such as etcd",
+        },
+        immutable("path"),
+      ],
+    },
+  },
+} as const satisfies Schema;
+
+const ENCRYPTION = {
+  type: "object",
+  description:
+    "Encrypts snapshots in the age format before they leave the Job. A snapshot contains all of the cluster's data.",
+  required: ["keySecretRef"],
+  properties: {
+    keySecretRef: referenceTo(
+      "The Secret whose key.txt holds the output of age-keygen. The first identity encrypts, and all identities can decrypt.",
+    ),
+  },
+} as const satisfies Schema;
+
+const JOBS = {
+  type: "object",
+  description: "Settings for the Jobs that use this store: backups, deletions, restores and recoveries.",
+  properties: {
+    resources: {
+      ...RESOURCES,
+      description:
+        "Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.",
+    },
+  },
+} as const satisfies Schema;
+
+/** `EtcdBackupStore.spec`. */
+export const ETCD_BACKUP_STORE_SPEC = {
+  type: "object",
+  description: "The location of the backups: a bucket, a blob container or a volume.",
+  properties: { s3: S3, azure: AZURE, persistentVolumeClaim: VOLUME, encryption: ENCRYPTION, jobs: JOBS },
+  "x-kubernetes-validations": [
+    {
+      rule: "[has(self.s3), has(self.azure), has(self.persistentVolumeClaim)].exists_one(isSet, isSet)",
+      message: "set exactly one of s3, azure and persistentVolumeClaim",
+    },
+    {
+      rule: "has(self.s3) == has(oldSelf.s3) && has(self.azure) == has(oldSelf.azure)",
+      message:
+        "a store cannot switch between s3, azure and persistentVolumeClaim, because existing backups would become unreachable: create another EtcdBackupStore",
+    },
+  ],
+} as const satisfies Schema;
+
+/** Keys of the Secret that `credentialsSecretRef` names. */
+export const CREDENTIAL_KEYS = { accessKeyId: "accessKeyId", secretAccessKey: "secretAccessKey" } as const;
+
+/** Key of the Secret that `azure.credentialsSecretRef` names. */
+export const AZURE_ACCOUNT_KEY = "accountKey";
+
+/** Keys of the Secret that `proxy.credentialsSecretRef` names, as in a Secret of type kubernetes.io/basic-auth. */
+export const PROXY_KEYS = { username: "username", password: "password" } as const;
+
+/** Whom the token for `stsEndpoint` is for: nobody else takes it, the API server least of all. */
+export const STS_AUDIENCE = "sts.min.io";
+
+/** Key of the Secret that `encryption.keySecretRef` names. */
+export const ENCRYPTION_KEY = "key.txt";
+
+/** Key of what `caCertificateRef` names. */
+export const CA_CERTIFICATE_KEY = "ca.crt";
+
+/** Where backups are, defaults filled in. */
+export type EtcdBackupStoreSpec = FromSchema<typeof ETCD_BACKUP_STORE_SPEC>;
+
+/** Where backups are, as a user writes it. */
+export type EtcdBackupStoreSpecInput = InputOf<typeof ETCD_BACKUP_STORE_SPEC>;
+
+/** A place for backups. It has no status: whether it works shows in the backups and in the cluster's BackupReady. */
+export type EtcdBackupStore = CustomResource<"EtcdBackupStore", EtcdBackupStoreSpec, never>;
+
+/** The kind as the API server learns it. */
+export const ETCD_BACKUP_STORE: KindDefinition = {
+  kind: "EtcdBackupStore",
+  plural: "etcdbackupstores",
+  singular: "etcdbackupstore",
+  shortNames: [],
+  schema: {
+    type: "object",
+    description:
+      "EtcdBackupStore is a location for backups: a bucket of an S3-compatible server, a container of Azure Blob Storage, or a volume.",
+    required: ["spec"],
+    properties: { spec: ETCD_BACKUP_STORE_SPEC },
+  },
+  columns: [
+    { name: "Bucket", type: "string", jsonPath: ".spec.s3.bucket", description: "The S3 bucket." },
+    { name: "Endpoint", type: "string", jsonPath: ".spec.s3.endpoint", description: "The S3 endpoint." },
+    {
+      name: "Claim",
+      type: "string",
+      jsonPath: ".spec.persistentVolumeClaim.claimName",
+      description: "The PersistentVolumeClaim.",
+    },
+    { name: "Container", type: "string", jsonPath: ".spec.azure.container", description: "The Azure blob container." },
+    AGE,
+  ],
+  hasStatus: false,
+};

@@ -1,0 +1,204 @@
+import { CONDITIONS } from "../condition.ts";
+import { MAX_REPLICAS } from "../cluster/etcd-cluster-spec.ts";
+import { AGE, conditionColumn, type KindDefinition } from "../kind.ts";
+import { nameRule } from "../schema/name-rule.ts";
+import { clusterSecretNames } from "../names.ts";
+import type { CustomResource } from "../object-meta.ts";
+import { referenceTo } from "../schema/reference.ts";
+import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
+import { counter, text } from "../schema/status-fields.ts";
+import { MEMBER_NAME_PREFIX, ROOT_USER, USER_ROLE_PREFIX } from "./user-names.ts";
+
+const KEY_MAX = 1024;
+
+const KEY = { type: "string", minLength: 1, maxLength: KEY_MAX } as const satisfies Schema;
+
+const PERMISSION = {
+  type: "object",
+  required: ["access"],
+  properties: {
+    access: {
+      type: "string",
+      description: "The access to these keys. Watching requires read access, and deleting requires write access.",
+      enum: ["Read", "Write", "ReadWrite"],
+    },
+    key: { ...KEY, description: "A single key." },
+    prefix: { ...KEY, description: "All keys with this prefix, such as /shop/." },
+    range: {
+      type: "object",
+      description: "A range of keys, in byte order.",
+      required: ["from", "to"],
+      properties: {
+        from: { ...KEY, description: "The start of the range (inclusive)." },
+        to: { ...KEY, description: "The end of the range (exclusive)." },
+      },
+      "x-kubernetes-validations": [
+        { rule: "self.from < self.to", message: "from must sort before to, or the range is empty" },
+      ],
+    },
+    everything: {
+      type: "boolean",
+      description: "All keys.",
+      "x-kubernetes-validations": [{ rule: "self", message: "everything must be true or omitted" }],
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "(has(self.key) ? 1 : 0) + (has(self.prefix) ? 1 : 0) + (has(self.range) ? 1 : 0) + (has(self.everything) ? 1 : 0) == 1",
+      message: "a permission must set exactly one of key, prefix, range and everything",
+    },
+  ],
+} as const satisfies Schema;
+
+/** `EtcdUser.spec`. */
+export const ETCD_USER_SPEC = {
+  type: "object",
+  description: "The user's cluster and permissions.",
+  required: ["clusterRef"],
+  properties: {
+    clusterRef: referenceTo(
+      "The EtcdCluster to create the user in. The cluster must have TLS enabled, which is the default.",
+    ),
+    name: {
+      type: "string",
+      description: "The user name in etcd and in the certificate. Defaults to this object's name.",
+      maxLength: 64,
+      "x-kubernetes-validations": [
+        {
+          rule: "self.matches('^[A-Za-z0-9]([-A-Za-z0-9 ._:@]*[A-Za-z0-9])?$')",
+          message:
+            "name must consist of letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db",
+        },
+        {
+          rule: `!self.startsWith('${MEMBER_NAME_PREFIX}')`,
+          message: "this name is reserved for the members' certificates: choose another name",
+        },
+      ],
+    },
+    login: {
+      type: "string",
+      description:
+        "How the user authenticates. Certificate (the default): the certificate identifies the user. Password: the Secret also contains username and password, and its certificate identifies no user, as clients of the JSON gateway require.",
+      enum: ["Certificate", "Password"],
+    },
+    drift: {
+      type: "string",
+      description:
+        "What happens if the user's roles or permissions are changed directly in etcd. Repair (the default): the operator reverts the change. Report: the change stays until this spec changes, and the user is not Ready.",
+      enum: ["Repair", "Report"],
+    },
+    permissions: {
+      type: "array",
+      description:
+        "The user's permissions. The operator keeps exactly these in a role dedicated to the user. Without them, the user has only the permissions of its other roles.",
+      maxItems: 64,
+      "x-kubernetes-list-type": "atomic",
+      items: PERMISSION,
+    },
+    roles: {
+      type: "array",
+      description:
+        "Additional roles to grant to the user. They must exist in etcd, and the operator does not modify them.",
+      maxItems: 32,
+      "x-kubernetes-list-type": "set",
+      items: {
+        type: "string",
+        minLength: 1,
+        maxLength: 256,
+        "x-kubernetes-validations": [
+          {
+            rule: `!self.startsWith('${USER_ROLE_PREFIX}')`,
+            message: "this role belongs to an EtcdUser: copy its permissions to spec.permissions instead",
+          },
+        ],
+      },
+    },
+  },
+  "x-kubernetes-validations": [
+    {
+      rule: "self.clusterRef == oldSelf.clusterRef && has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name)",
+      message: "clusterRef and name are immutable: create another EtcdUser, and delete this one",
+    },
+    {
+      rule: "(has(self.login) && self.login == 'Password') == (has(oldSelf.login) && oldSelf.login == 'Password')",
+      message: "login is immutable, because etcd fixes it when the user is created: create another EtcdUser",
+    },
+  ],
+} as const satisfies Schema;
+
+/** `EtcdUser.status`. */
+export const ETCD_USER_STATUS = {
+  type: "object",
+  description: "The observed state of the user.",
+  // Before the operator has looked, tools that know nothing of this kind take it for not ready (kstatus).
+  default: { observedGeneration: -1 },
+  properties: {
+    observedGeneration: counter("The metadata.generation that this status is based on."),
+    user: text(
+      "The user name in etcd. The operator records it before creating the user, and manages that user from then on.",
+    ),
+    clusterUID: text("The UID of the EtcdCluster that the user was created in."),
+    conditions: CONDITIONS,
+  },
+} as const satisfies Schema;
+
+/** A user, defaults filled in. */
+export type EtcdUserSpec = FromSchema<typeof ETCD_USER_SPEC>;
+
+/** A user, as somebody writes it. */
+export type EtcdUserSpecInput = InputOf<typeof ETCD_USER_SPEC>;
+
+/** One entry of `spec.permissions`. */
+export type UserPermission = FromSchema<typeof PERMISSION>;
+
+/** What has become of it. */
+export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;
+
+/** A user of a cluster, with a role and a certificate of its own. */
+export type EtcdUser = CustomResource<"EtcdUser", EtcdUserSpec, EtcdUserStatus>;
+
+/** No pattern: an API server that knows no limit for a name would find a long one too costly. */
+const HAS_CLUSTER_SECRET_SUFFIX = clusterSecretNames("", MAX_REPLICAS)
+  .map((suffix) => `self.metadata.name.endsWith('${suffix}')`)
+  .join(" || ");
+
+/** The kind as the API server learns it. */
+export const ETCD_USER: KindDefinition = {
+  kind: "EtcdUser",
+  plural: "etcdusers",
+  singular: "etcduser",
+  shortNames: [],
+  schema: {
+    type: "object",
+    description: "EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate.",
+    required: ["spec"],
+    properties: { spec: ETCD_USER_SPEC, status: ETCD_USER_STATUS },
+    "x-kubernetes-validations": [
+      nameRule("EtcdUser", 63, "it is the default user name in etcd"),
+      {
+        // Only new ones have no status. One that is stored has to be able to lose its finalizer.
+        rule: `has(self.status) || !(${HAS_CLUSTER_SECRET_SUFFIX})`,
+        message:
+          "the user's Secret would have a name that is reserved for an EtcdCluster's Secrets: choose another metadata.name, and set the user name in spec.name",
+      },
+      {
+        rule: `(has(self.spec.name) ? self.spec.name : self.metadata.name) != '${ROOT_USER}'`,
+        message: "the user root is reserved for the operator: choose another spec.name",
+      },
+    ],
+  },
+  columns: [
+    { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "The user's cluster." },
+    { name: "User", type: "string", jsonPath: ".status.user", description: "The user name in etcd." },
+    conditionColumn("Ready", "Whether the user matches its spec and its Secret exists."),
+    AGE,
+    {
+      name: "Message",
+      type: "string",
+      jsonPath: '.status.conditions[?(@.type=="Ready")].message',
+      description: "The message of the Ready condition.",
+      priority: 1,
+    },
+  ],
+  hasStatus: true,
+};

@@ -1,0 +1,110 @@
+import { toBinary, type DescMessage, type Message } from "@bufbuild/protobuf";
+import { must } from "../base/assert.ts";
+import type { Slices } from "../base/slices.ts";
+import { revisionHeader } from "../mvcc/response-header.ts";
+import { WireResponse } from "../mvcc/wire-response.ts";
+import {
+  DeleteRangeResponseSchema,
+  RangeResponseSchema,
+  TxnResponseSchema,
+  type PutResponse,
+  type ResponseHeader,
+  type ResponseOp,
+  type TxnResponse,
+} from "../proto/gen/rpc_pb.js";
+import { encodeHeader } from "../proto/header-codec.ts";
+import { encodePutResponse } from "../proto/put-codec.ts";
+import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
+
+const TAG = { header: 0x0a, succeeded: 0x10, responses: 0x1a } as const;
+/** Answers encoded between two pauses. */
+const SLICE_RESPONSES = 500;
+/** An answer of so many bytes is followed by a pause. */
+const LARGE_RESPONSE_BYTES = 64 * 1024;
+
+type Encode = (response: Message) => Uint8Array;
+
+/** Of each kind of answer in a transaction: its tag there, and its codec. */
+const RESPONSE_CODECS: Record<NonNullable<ResponseOp["response"]["case"]>, readonly [tag: number, encode: Encode]> = {
+  responseRange: [0x0a, generatedEncoder(RangeResponseSchema)],
+  responsePut: [0x12, (response) => encodePutResponse(response as PutResponse)],
+  responseDeleteRange: [0x1a, generatedEncoder(DeleteRangeResponseSchema)],
+  responseTxn: [0x22, generatedEncoder(TxnResponseSchema)],
+};
+
+/** An answer in a transaction, on its way to the wire; length: without tag and length of its own. */
+interface MeasuredResponse {
+  readonly tag: number;
+  readonly length: number;
+  readonly body: WireResponse | Uint8Array;
+}
+
+/** The answer to a transaction. */
+export class TxnWireResponse extends WireResponse implements TxnResponse {
+  readonly $typeName = "etcdserverpb.TxnResponse";
+  header: ResponseHeader;
+  readonly succeeded: boolean;
+  readonly responses: ResponseOp[];
+  #headerBytes: Uint8Array = new Uint8Array();
+  /** Undefined for an operation that has no answer. */
+  #parts: readonly (MeasuredResponse | undefined)[] = [];
+
+  /** A nested one has revision 0 in its header, as etcd's has. */
+  constructor(succeeded: boolean, responses: ResponseOp[], header = revisionHeader(0)) {
+    super();
+    this.succeeded = succeeded;
+    this.responses = responses;
+    this.header = header;
+  }
+
+  *measure(): Slices<number> {
+    this.#headerBytes = encodeHeader(this.header);
+    const parts: (MeasuredResponse | undefined)[] = [];
+    // Answers that are alike are one object.
+    const measuredByResponse = new Map<ResponseOp, MeasuredResponse | undefined>();
+    let size = lengthDelimitedSize(this.#headerBytes.length) + (this.succeeded ? 2 : 0);
+    for (const response of this.responses) {
+      const part = measuredByResponse.get(response) ?? (yield* measureResponse(response.response));
+      measuredByResponse.set(response, part);
+      parts.push(part);
+      size += lengthDelimitedSize(part ? lengthDelimitedSize(part.length) : 0);
+      if (parts.length % SLICE_RESPONSES === 0 || isLarge(part)) yield;
+    }
+    this.#parts = parts;
+    return size;
+  }
+
+  *writeTo(writer: WireWriter): Slices<void> {
+    writer.byte(TAG.header);
+    writer.bytes(this.#headerBytes);
+    writer.flagField(TAG.succeeded, this.succeeded);
+    for (const [index, part] of this.#parts.entries()) {
+      writer.byte(TAG.responses);
+      writer.varint(part ? lengthDelimitedSize(part.length) : 0);
+      if (part) {
+        writer.byte(part.tag);
+        writer.varint(part.length);
+        if (part.body instanceof WireResponse) yield* part.body.writeTo(writer);
+        else writer.raw(part.body);
+      }
+      if (index % SLICE_RESPONSES === SLICE_RESPONSES - 1 || isLarge(part)) yield;
+    }
+  }
+}
+
+function* measureResponse(response: ResponseOp["response"]): Slices<MeasuredResponse | undefined> {
+  if (response.case === undefined) return undefined;
+  const [tag, encode] = must(RESPONSE_CODECS[response.case]);
+  const { value } = response;
+  if (value instanceof WireResponse) return { tag, length: yield* value.measure(), body: value };
+  const body = encode(value);
+  return { tag, length: body.length, body };
+}
+
+function isLarge(part: MeasuredResponse | undefined): boolean {
+  return part !== undefined && part.length >= LARGE_RESPONSE_BYTES;
+}
+
+function generatedEncoder(schema: DescMessage): Encode {
+  return (response) => toBinary(schema, response);
+}

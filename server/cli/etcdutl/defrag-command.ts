@@ -1,0 +1,52 @@
+import type { Command } from "commander";
+import { ALL_BUCKETS, bucketKey, PRIVATE, PRIVATE_ROWS } from "../../backend/buckets.ts";
+import { requireFlags } from "./cobra-arguments.ts";
+import { CommandError, explainError } from "../command-error.ts";
+import { subcommand } from "../command-line.ts";
+import { lockWaitMs } from "./lock-wait.ts";
+import { withStoppedMember } from "./stopped-member.ts";
+import { toolLog } from "../io/tool-log.ts";
+
+/** `etcdutl defrag`: gives the space of deleted rows back while the member is stopped. */
+export function addDefragCommand(program: Command): void {
+  subcommand(program, "defrag")
+    .description("free the disk space of deleted data in a stopped member's data directory")
+    .option("--data-dir <dir>", "the data directory of a stopped member (required)")
+    .addHelpText(
+      "after",
+      `
+The command compacts the store in place, and reduces the size that counts toward the quota to the size of the remaining
+data. Keys, revisions and hashes do not change. To defragment a running member, use 'etcdctl defrag'.`,
+    )
+    .action(async (flags: { readonly dataDir?: string }, command: Command) => {
+      const { dataDir } = requireFlags(flags, { dataDir: "data-dir" });
+      const waitMs = lockWaitMs(command);
+      try {
+        await defragment(dataDir, waitMs);
+      } catch (error) {
+        const explained = explainError(error);
+        if (explained === undefined) throw error;
+        const line = `Failed to defragment etcd data[${dataDir}] (${explained.line})`;
+        throw new CommandError(line, explained.exitCode, { cause: error });
+      }
+    });
+}
+
+async function defragment(dataDir: string, waitMs: number): Promise<void> {
+  const advice = 'stop the member, or defragment it online with "etcdctl defrag"';
+  await withStoppedMember(dataDir, { waitMs, advice }, async ({ folder, store }) => {
+    const startMs = performance.now();
+    const before = await store.sizeOnDisk();
+    toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": before });
+    // Without the size that was written down, the next start counts the rows that there are.
+    await store.write([{ key: bucketKey(PRIVATE, PRIVATE_ROWS.dbSize), value: undefined }], { sync: true });
+    await store.compact(ALL_BUCKETS);
+    const after = await store.sizeOnDisk();
+    toolLog("info", "finished defragmenting directory", {
+      path: folder.member,
+      "current-db-size-bytes-diff": after - before,
+      "current-db-size-bytes": after,
+      took: `${(performance.now() - startMs).toFixed(1)}ms`,
+    });
+  });
+}

@@ -1,0 +1,169 @@
+import type { Command } from "commander";
+import { parseInitialCluster } from "../../config/cluster/initial-cluster.ts";
+import type { Parsed } from "../../config/parsed.ts";
+import { parseServerUrls } from "../../config/values/server-url.ts";
+import { verifyBootstrap } from "../../config/cluster/verify-bootstrap.ts";
+import { resolveAddress } from "../../host/resolve-address.ts";
+import { cryptoRandom } from "../../host/crypto-random.ts";
+import { openLeveldownStore } from "../../host/leveldb/leveldown-store.ts";
+import { nodeClock } from "../../host/node-clock.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import type { Store } from "../../backend/store.ts";
+import { progressLog } from "../../ports/progress-log.ts";
+import { meteredStore } from "../../data-dir/store/metered-store.ts";
+import { newClusterIdentity, type InitialCluster } from "../../data-dir/bootstrap/bootstrap.ts";
+import { dataFolder } from "../../data-dir/data-folder.ts";
+import { checkRestoreTarget, restoreSnapshot, restoreStore } from "../../data-dir/restore/restore-snapshot.ts";
+import { sameUrlsByAddress } from "../../data-dir/bootstrap/same-urls.ts";
+import { CommandError, ExitCode } from "../command-error.ts";
+import { onlyArgument, parseCount, subcommand } from "../command-line.ts";
+import { lockWaitMs } from "./lock-wait.ts";
+import { isFolder, withStoppedMember } from "./stopped-member.ts";
+import { toolLog, toolLogger } from "../io/tool-log.ts";
+
+interface RestoreFlags {
+  readonly dataDir: string;
+  readonly walDir: string;
+  readonly name: string;
+  readonly initialCluster: string;
+  readonly initialClusterToken: string;
+  readonly initialAdvertisePeerUrls: string;
+  readonly skipHashCheck?: boolean;
+  readonly bumpRevision: string;
+  readonly markCompacted?: boolean;
+  readonly initialMemoryMapSize: string;
+}
+
+/** `etcdutl snapshot restore`, with etcd's flags. */
+export function addRestoreCommand(snapshot: Command): void {
+  subcommand(snapshot, "restore")
+    .description("create the data directory for a member of a new cluster from a snapshot file")
+    .argument(
+      "[file]",
+      "a file from 'etcdctl snapshot save' (etcd or Kvorum), or the data directory of a stopped Kvorum member",
+    )
+    .option("--data-dir <dir>", "the data directory to create; <name>.etcd if empty", "")
+    .option("--wal-dir <dir>", "a separate directory for the write-ahead log", "")
+    .option("--name <name>", "this member's name in --initial-cluster", "default")
+    .option(
+      "--initial-cluster <name=url,…>",
+      "all members of the new cluster; use the same value for each member",
+      "default=http://localhost:2380",
+    )
+    .option(
+      "--initial-cluster-token <token>",
+      "the new cluster's token; use a new one, so that the cluster rejects members of the old cluster",
+      "etcd-cluster",
+    )
+    .option("--initial-advertise-peer-urls <urls>", "this member's peer URLs", "http://localhost:2380")
+    .option("--skip-hash-check", "accept a file whose trailing hash is missing or wrong")
+    .option(
+      "--bump-revision <count>",
+      "add this number to the revision, so that clients never see the revision decrease",
+      "0",
+    )
+    .option("--mark-compacted", "with --bump-revision, mark the history up to the new revision as compacted")
+    .option("--initial-memory-map-size <bytes>", "accepted for compatibility with etcd; has no effect", "10737418240")
+    .addHelpText(
+      "after",
+      `
+Keys, revisions, leases, users and alarms come from the file. The members come from --initial-cluster. To restore a
+cluster, run this command once for each member with the same file, --initial-cluster and --initial-cluster-token, and with
+that member's --name and --initial-advertise-peer-urls. Then start each member with the same flags.
+
+The data directory is created atomically. If the restore fails, it leaves no files behind.
+
+If a member has lost its write-ahead log and cannot be replaced, pass its data directory instead of a file to restore the
+data in its store. If the log is intact, start the member with --force-new-cluster instead, because the log may contain
+newer writes.
+
+If clients were watching the old cluster, add --bump-revision 1000000000 --mark-compacted. The revision then exceeds any
+that the old cluster reached, and the old watches fail with "compacted", so that their clients read the data again.`,
+    )
+    .action(async (_file: unknown, flags: RestoreFlags, command: Command) => {
+      await restore(onlyArgument(command.args, "snapshot restore"), flags, lockWaitMs(command));
+    });
+}
+
+const STORE_ONLY_WARNING =
+  "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are only in " +
+  "its write-ahead log. If the log still exists, start a copy of the data directory with --force-new-cluster " +
+  "where it cannot reach other members, and save a snapshot of that copy";
+
+async function restore(file: string, flags: RestoreFlags, waitMs: number): Promise<void> {
+  const bumpRevision = parseCount(flags.bumpRevision, "bump-revision");
+  parseCount(flags.initialMemoryMapSize, "initial-memory-map-size");
+  if (bumpRevision > 0 !== (flags.markCompacted ?? false)) {
+    throw new CommandError("--mark-compacted required if --revision-bump > 0", ExitCode.badArguments);
+  }
+  const cluster = await initialCluster(flags);
+  const dataDir = flags.dataDir || `${flags.name}.etcd`;
+  const folder = dataFolder(dataDir, flags.walDir || undefined);
+  const hasOwnWalFolder = flags.walDir !== "";
+  await checkRestoreTarget(nodeDisk, folder, hasOwnWalFolder);
+  const logFields = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
+  toolLog("info", "restoring snapshot", logFields);
+  const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasOwnWalFolder };
+  const target = { ...storage, cluster, bumpRevision };
+  if (await isFolder(file)) {
+    const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
+    await withStoppedMember(file, { waitMs, advice }, ({ store }) => restoreStore(target, store, file));
+    toolLog("warn", STORE_ONLY_WARNING, { path: file });
+  } else {
+    // So that the reason is said in etcd's words: it looks for the hash before it looks at anything else.
+    if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
+    await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false });
+  }
+  logMembers(cluster);
+  toolLog("info", "restored snapshot", logFields);
+}
+
+async function openLoggedStore(folder: string): Promise<Store> {
+  const logs = {
+    write: progressLog(toolLogger, "importing snapshot"),
+    scan: progressLog(toolLogger, "checking restored data"),
+  };
+  return meteredStore(await openLeveldownStore(folder), (operation, bytes) => logs[operation](bytes));
+}
+
+/** Who the cluster's members are now, as etcd tells it. */
+function logMembers(cluster: InitialCluster): void {
+  const { clusterId, peers } = newClusterIdentity(cluster);
+  for (const { id, peerUrls, isLearner } of peers) {
+    toolLog("info", "added member", {
+      "cluster-id": clusterId.toString(16),
+      "local-member-id": "0",
+      "added-peer-id": id.toString(16),
+      "added-peer-peer-urls": peerUrls,
+      "added-peer-is-learner": isLearner,
+    });
+  }
+}
+
+async function initialCluster(flags: RestoreFlags): Promise<InitialCluster> {
+  const initialAdvertisePeerUrls = unwrapParsed(parseServerUrls(flags.initialAdvertisePeerUrls));
+  const members = unwrapParsed(parseInitialCluster(flags.initialCluster));
+  const config = { name: flags.name, initialCluster: members, initialAdvertisePeerUrls };
+  const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock: nodeClock, logger: toolLogger });
+  const problem = await verifyBootstrap({ ...config, initialClusterState: "new" }, sameUrls);
+  if (problem !== undefined) throw new CommandError(problem);
+  return {
+    selfName: flags.name,
+    token: flags.initialClusterToken,
+    members: members.map(({ name, peerUrls }) => ({ name, peerUrls: peerUrls.map(({ text }) => text) })),
+  };
+}
+
+function unwrapParsed<T>(parsed: Parsed<T>): T {
+  if (parsed.ok) return parsed.value;
+  throw new CommandError(parsed.reason);
+}
+
+async function fileSize(path: string): Promise<number> {
+  const file = await nodeDisk.open(path, "read");
+  try {
+    return await file.size();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,127 @@
+import { lookup } from "node:dns/promises";
+import { readFileSync } from "node:fs";
+import { messageOf } from "../../base/message-of.ts";
+import { computeMaxConnections } from "../../config/features/max-connections.ts";
+import { splitHostPort } from "../../config/values/server-url.ts";
+import { cryptoRandom } from "../../host/crypto-random.ts";
+import { nodeClock } from "../../host/node-clock.ts";
+import { notifyReady } from "../../host/notify-ready.ts";
+import { trustSystemCAs } from "../../host/x509/system-cas.ts";
+import { openFilesMax } from "../../host/open-files-max.ts";
+import { jsonLogger } from "../../observability/json-logger.ts";
+import { standardStream } from "../../observability/standard-stream.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Remote } from "../../proxy/tcp/remote-picker.ts";
+import { discoverEndpoints, type DiscoveredEndpoint } from "../../proxy/tcp/srv-discovery.ts";
+import { TcpGateway } from "../../proxy/tcp/tcp-gateway.ts";
+import { handleFailures } from "../../main/fatal.ts";
+import { GATEWAY } from "./gateway-options.ts";
+import type { FlagValues } from "./proxy-arguments.ts";
+import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
+import { onShutdownSignal } from "../../main/signals.ts";
+
+/** `etcd gateway`: passes TCP connections on to the members of a cluster. */
+export async function gatewayMain(args: readonly string[]): Promise<void> {
+  await proxyMain(GATEWAY, args, start);
+}
+
+async function start(flags: FlagValues): Promise<void> {
+  const logger = jsonLogger(standardStream("stderr"), "info", "kvorum/gateway");
+  const { guard } = handleFailures(logger);
+  logger.info("Running: ", { args: process.argv.slice(1) });
+  const found = await discoverSrvEndpoints(flags, logger);
+  const remotes =
+    found.length > 0 ? found.map(({ url: _url, ...remote }) => remote) : parseRemotes(flags.list("endpoints"));
+  const listen = parseListenAddress(flags.text("listen-addr"));
+  await refuseLoops(remotes, listen);
+  if (remotes.length === 0) throw new ProxyStartupError("no endpoints found", "stdout");
+  const retryDelayMs = flags.number("retry-delay");
+  const maxConnections = Math.floor(computeMaxConnections(openFilesMax()).clientConnections / 2);
+  const gateway = new TcpGateway({
+    guard,
+    remotes,
+    retryDelayMs,
+    maxConnections,
+    logger,
+    clock: nodeClock,
+    random: cryptoRandom,
+  });
+  try {
+    await gateway.listen({ host: listen.host, port: listen.port });
+  } catch (error) {
+    throw new ProxyStartupError(`listen tcp ${listen.text}: ${messageOf(error)}`);
+  }
+  onShutdownSignal(async () => {
+    gateway.close();
+  });
+  await notifyReady(logger);
+}
+
+/** What DNS knows of the cluster; nothing where it is not asked. Both commands use it. */
+export async function discoverSrvEndpoints(
+  flags: FlagValues,
+  logger: Logger,
+  caFlag = "trusted-ca-file",
+): Promise<readonly DiscoveredEndpoint[]> {
+  const domain = flags.text("discovery-srv");
+  if (domain === "") return [];
+  const caFile = flags.optionalText(caFlag);
+  if (caFile === undefined) trustSystemCAs();
+  try {
+    return await discoverEndpoints({
+      domain,
+      serviceName: flags.text("discovery-srv-name"),
+      isInsecure: flags.isSet("insecure-discovery"),
+      ca: caFile === undefined ? undefined : readFileSync(caFile),
+      logger,
+    });
+  } catch (error) {
+    throw new ProxyStartupError(messageOf(error));
+  }
+}
+
+/** Endpoints as they are given, without the scheme that some have. */
+function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
+  return endpoints.map((endpoint) => {
+    const hostAndPort = /^[a-z]+:\/\/([^/]+)/i.exec(endpoint)?.[1] ?? endpoint;
+    const address = splitHostPort(hostAndPort);
+    if (!address) throw new ProxyStartupError(`error parsing endpoint ${JSON.stringify(hostAndPort)}`, "stdout");
+    return { ...address, priority: 0, weight: 0 };
+  });
+}
+
+interface ListenAddress {
+  readonly host: string;
+  readonly port: number;
+  readonly text: string;
+}
+
+function parseListenAddress(text: string): ListenAddress {
+  const address = splitHostPort(text);
+  if (!address) throw new ProxyStartupError(`failed to validate listen address: ${text}`, "stdout");
+  return { ...address, text };
+}
+
+/** A gateway that is its own endpoint would go round in circles. */
+async function refuseLoops(remotes: readonly Remote[], listen: ListenAddress): Promise<void> {
+  const listenIps = new Set(await resolveHost(listen.host, `failed to resolve listen host: ${listen.host}`));
+  for (const { host, port } of remotes) {
+    const addresses = await resolveHost(host, `failed to resolve endpoint host: ${host}`);
+    const loop = port === listen.port ? addresses.find((address) => listenIps.has(address)) : undefined;
+    if (loop === undefined) continue;
+    const route = `${host}:${String(port)}->${loop}:${String(port)}`;
+    throw new ProxyStartupError(
+      `SRV or endpoint (${route}) should not resolve to the gateway listen addr (${listen.text})`,
+      "stdout",
+    );
+  }
+}
+
+async function resolveHost(host: string, errorMessage: string): Promise<readonly string[]> {
+  try {
+    if (host === "") throw new Error("no host");
+    return (await lookup(host, { all: true })).map(({ address }) => address);
+  } catch {
+    throw new ProxyStartupError(errorMessage, "stdout");
+  }
+}

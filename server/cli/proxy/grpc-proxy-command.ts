@@ -1,0 +1,174 @@
+import { hostname } from "node:os";
+import { registerBugMetrics } from "../../api/telemetry/bug-metrics.ts";
+import { jsonLogger } from "../../observability/json-logger.ts";
+import { callMetrics } from "../../observability/call-metrics.ts";
+import { observeEventLoopDelay } from "../../observability/event-loop-delay.ts";
+import { prometheusMetrics, type ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
+import { standardStream } from "../../observability/standard-stream.ts";
+import { GrpcServer } from "../../grpc/grpc-server.ts";
+import { notifyReady } from "../../host/notify-ready.ts";
+import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { syncEndpoints } from "../../proxy/upstream/endpoint-sync.ts";
+import { grpcProxy, type GrpcProxy } from "../../proxy/grpc-proxy.ts";
+import { memberMetrics } from "../../proxy/monitoring/member-metrics.ts";
+import { proxyHealth, readHealth } from "../../proxy/monitoring/proxy-health.ts";
+import { proxyHttp, type ProxyHttpSources } from "../../proxy/monitoring/proxy-http.ts";
+import { Upstream } from "../../proxy/upstream/upstream.ts";
+import type { UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
+import type { BoundMethod } from "../../rpc/service.ts";
+import { handleFailures } from "../../main/fatal.ts";
+import { discoverSrvEndpoints } from "./gateway-command.ts";
+import { validateGrpcProxyFlags } from "./validate-grpc-proxy-flags.ts";
+import { GRPC_PROXY } from "./grpc-proxy-options.ts";
+import { bindClients, bindMetrics } from "./grpc-proxy-port.ts";
+import { proxyClientTls, proxyServerTls } from "./grpc-proxy-tls.ts";
+import type { FlagValues } from "./proxy-arguments.ts";
+import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
+import { onShutdownSignal } from "../../main/signals.ts";
+
+/** What grpc-go's servers take at most, which etcd leaves as it is. */
+const MAX_RECEIVE_BYTES = 4 * 1024 * 1024;
+
+/** `etcd grpc-proxy`: serves the client API in front of a cluster, with fewer watches and reads behind it. */
+export async function grpcProxyMain(args: readonly string[]): Promise<void> {
+  await proxyMain(GRPC_PROXY, args, start);
+}
+
+async function start(flags: FlagValues): Promise<void> {
+  const problem = validateGrpcProxyFlags(flags);
+  if (problem !== undefined) throw new ProxyStartupError(problem);
+  const level = flags.isSet("debug") ? "debug" : "info";
+  const logger = jsonLogger(standardStream("stderr"), level, "kvorum/grpc-proxy");
+  const { guard } = handleFailures(logger);
+  if (flags.isSet("enable-pprof")) logger.warn("--enable-pprof has no effect, because Kvorum is not a Go program");
+  const address = flags.text("listen-addr");
+  const serverTls = await proxyServerTls(flags, logger);
+  const port = await bindClients(address, serverTls?.server, { logger, guard });
+  logger.info("listening for gRPC proxy client requests", { address });
+  const tls = proxyClientTls(flags, logger);
+  const upstream = await createUpstream(flags, tls, logger);
+  const metrics = prometheusMetrics();
+  observeEventLoopDelay(metrics);
+  registerBugMetrics(guard, metrics);
+  const proxy = await createProxy(flags, upstream, { logger, metrics });
+  const grpc = createGrpcServer(flags, proxy.methods, { logger, metrics, guard });
+  const self = createSelfConnection(flags, serverTls?.self);
+  const http = proxyHttp(httpSources({ upstream, tls, self, metrics, logger }));
+  port.serve({ grpc, http });
+  const metricsAddress = flags.text("metrics-addr");
+  if (metricsAddress !== "") {
+    const metricsPort = await bindMetrics(metricsAddress, serverTls?.server, { logger, guard });
+    logger.info("gRPC proxy listening for metrics", { address: metricsAddress });
+    metricsPort.serve({ grpc: undefined, http });
+    logger.info("gRPC proxy server metrics URL serving");
+  }
+  logger.info("started gRPC proxy", { address });
+  onShutdownSignal(async () => {
+    port.close();
+    await proxy.close();
+  });
+  await notifyReady(logger);
+}
+
+async function createUpstream(flags: FlagValues, tls: UpstreamTls | undefined, logger: Logger): Promise<Upstream> {
+  const found = await discoverSrvEndpoints(flags, logger, "cacert");
+  const endpoints = found.length > 0 ? found.map(({ url }) => url) : flags.list("endpoints");
+  if (endpoints.length === 0) throw new ProxyStartupError("etcdclient: no available endpoints");
+  const upstream = new Upstream(endpoints, {
+    tls,
+    // As in etcd, what is not above zero leaves the limit out.
+    maxSendBytes: flags.number("max-send-bytes") > 0 ? flags.number("max-send-bytes") : -1,
+    maxReceiveBytes: flags.number("max-recv-bytes") > 0 ? flags.number("max-recv-bytes") : -1,
+    keepaliveTimeMs: flags.number("dial-keepalive-time"),
+    keepaliveTimeoutMs: flags.number("dial-keepalive-timeout"),
+    pingsWithoutCalls: flags.isSet("permit-without-stream"),
+  });
+  const intervalMs = flags.number("endpoints-auto-sync-interval");
+  if (intervalMs > 0) void syncEndpoints(upstream, intervalMs, logger);
+  return upstream;
+}
+
+interface ServerDependencies {
+  readonly logger: Logger;
+  readonly metrics: ScrapableMetrics;
+  readonly guard: ClientGuard;
+}
+
+function createProxy(
+  flags: FlagValues,
+  upstream: Upstream,
+  { logger, metrics }: Pick<ServerDependencies, "logger" | "metrics">,
+): Promise<GrpcProxy> {
+  const advertised = flags.optionalText("advertise-client-url");
+  const prefix = flags.optionalText("resolver-prefix");
+  return grpcProxy({
+    upstream,
+    logger,
+    metrics,
+    namespace: flags.text("namespace"),
+    keepsOrder: flags.isSet("experimental-serializable-ordering"),
+    leasingPrefix: flags.text("experimental-leasing-prefix"),
+    self: advertised === undefined ? undefined : { name: hostname(), address: advertised },
+    group: prefix === undefined ? undefined : { prefix, ttlSeconds: flags.number("resolver-ttl") },
+  });
+}
+
+function createGrpcServer(
+  flags: FlagValues,
+  methods: readonly BoundMethod[],
+  { logger, metrics, guard }: ServerDependencies,
+): GrpcServer {
+  const calls = callMetrics(metrics, methods, { isExtensive: false });
+  const isLogging = flags.isSet("experimental-enable-grpc-logging");
+  return new GrpcServer(methods, {
+    maxReceiveBytes: MAX_RECEIVE_BYTES,
+    maxConcurrentStreams: flags.number("max-concurrent-streams"),
+    keepaliveTimeMs: flags.number("grpc-keepalive-interval") || Infinity,
+    keepaliveTimeoutMs: flags.number("grpc-keepalive-timeout") || Infinity,
+    guard,
+    onCallStart: (method) => {
+      calls.onStart(method);
+    },
+    onCallEnd: (method, code, durationMs) => {
+      calls.onEnd(method, code, durationMs);
+      if (isLogging) logCall(logger, method, code, durationMs);
+    },
+  });
+}
+
+function logCall(logger: Logger, { service, name, kind }: BoundMethod, code: number, durationMs: number): void {
+  logger.info(`finished ${kind === "unary" ? "unary" : "streaming"} call with code ${String(code)}`, {
+    "grpc.service": service,
+    "grpc.method": name,
+    "grpc.code": code,
+    "grpc.time_ms": durationMs,
+  });
+}
+
+/** A connection to itself, for its health as clients would find it. */
+function createSelfConnection(flags: FlagValues, tls: UpstreamTls | undefined): Upstream | undefined {
+  const advertised = flags.optionalText("advertise-client-url");
+  return advertised === undefined ? undefined : new Upstream([advertised], { tls });
+}
+
+function httpSources(components: {
+  readonly upstream: Upstream;
+  readonly tls: UpstreamTls | undefined;
+  readonly self: Upstream | undefined;
+  readonly metrics: ScrapableMetrics;
+  readonly logger: Logger;
+}): ProxyHttpSources {
+  const { upstream, tls, self, metrics, logger } = components;
+  return {
+    logger,
+    health: () => readHealth(upstream),
+    proxyHealth: () => proxyHealth(self),
+    memberMetrics: () => {
+      const { endpoints } = upstream;
+      const endpoint = endpoints[Math.floor(Math.random() * endpoints.length)] ?? "";
+      return memberMetrics(endpoint, tls);
+    },
+    proxyMetrics: () => metrics.text(),
+  };
+}

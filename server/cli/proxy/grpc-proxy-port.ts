@@ -1,0 +1,107 @@
+import type { Socket } from "node:net";
+import { messageOf } from "../../base/message-of.ts";
+import { computeMaxConnections } from "../../config/features/max-connections.ts";
+import { parseServerUrl, isTlsUrl, splitHostPort } from "../../config/values/server-url.ts";
+import { ConnectionLimiter } from "../../grpc/connection-limiter.ts";
+import type { GrpcServer } from "../../grpc/grpc-server.ts";
+import type { HttpResponder } from "../../grpc/guarded-requests.ts";
+import { httpServers } from "../../grpc/http-servers.ts";
+import { listenTarget } from "../../grpc/listen-target.ts";
+import { SharedListener, type ListenerTls } from "../../grpc/shared-listener.ts";
+import { openFilesMax } from "../../host/open-files-max.ts";
+import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { ProxyStartupError } from "../proxy-main.ts";
+
+/** What a port serves once there is something to serve. */
+export interface ProxyPortServices {
+  /** Undefined: plain HTTP alone. */
+  readonly grpc: GrpcServer | undefined;
+  readonly http: HttpResponder;
+}
+
+/** A port that is bound; connections wait until `serve`. */
+export interface ProxyPort {
+  serve(services: ProxyPortServices): void;
+  /** Accepts no more and cuts all connections. */
+  close(): void;
+}
+
+/** Who is told of what happens on a port. */
+interface PortDependencies {
+  readonly logger: Logger;
+  readonly guard: ClientGuard;
+}
+
+/** Binds `host:port` for clients. */
+export function bindClients(
+  address: string,
+  tls: ListenerTls | undefined,
+  dependencies: PortDependencies,
+): Promise<ProxyPort> {
+  const target = splitHostPort(address);
+  if (!target) throw new ProxyStartupError(`listen tcp: address ${address}: missing port in address`);
+  return bind(listenTarget(target), address, tls, dependencies);
+}
+
+/** Binds a URL for health and metrics alone. */
+export function bindMetrics(
+  text: string,
+  tls: ListenerTls | undefined,
+  dependencies: PortDependencies,
+): Promise<ProxyPort> {
+  const url = parseServerUrl(text);
+  if (!url.ok) throw new ProxyStartupError(`cannot parse ${JSON.stringify(text)}: ${url.reason}`);
+  const isSecure = isTlsUrl(url.value);
+  if (isSecure && !tls) {
+    throw new ProxyStartupError(`cannot listen on TLS for ${text}: KeyFile and CertFile are not presented`);
+  }
+  return bind(listenTarget(url.value), text, isSecure ? tls : undefined, dependencies);
+}
+
+async function bind(
+  target: ReturnType<typeof listenTarget>,
+  name: string,
+  tls: ListenerTls | undefined,
+  { logger, guard }: PortDependencies,
+): Promise<ProxyPort> {
+  const started = Promise.withResolvers<(socket: Socket, protocol: "http1" | "http2") => void>();
+  const dispatch = (socket: Socket, protocol: "http1" | "http2"): void => {
+    void started.promise.then((serve) => serve(socket, protocol));
+  };
+  // Each of its clients' connections may lead to another one behind it.
+  const limiter = new ConnectionLimiter(Math.floor(computeMaxConnections(openFilesMax()).clientConnections / 2), () => {
+    logger.warn("too many client connections; refusing new ones", { limit: limiter.max });
+  });
+  const listener = new SharedListener(
+    {
+      guard,
+      limiter,
+      http1: (socket) => dispatch(socket, "http1"),
+      http2: (socket) => dispatch(socket, "http2"),
+      onRejected: (error, remote) => {
+        logger.warn("rejected connection on client endpoint", { "remote-addr": remote, error: error.message });
+      },
+    },
+    tls,
+  );
+  try {
+    await listener.listen(target);
+  } catch (error) {
+    throw new ProxyStartupError(`listen tcp ${name}: ${messageOf(error)}`);
+  }
+  return {
+    serve({ grpc, http }) {
+      const { http1 } = httpServers(guard, http);
+      started.resolve((socket, protocol) => {
+        if (protocol === "http1") http1.emit("connection", socket);
+        else if (grpc) grpc.serve(socket);
+        else socket.destroy();
+      });
+    },
+    close() {
+      listener.stopAccepting();
+      listener.destroyConnections();
+    },
+  };
+}

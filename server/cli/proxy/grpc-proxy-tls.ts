@@ -1,0 +1,125 @@
+import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { openSslCipher } from "../../config/values/cipher-suites.ts";
+import { splitHostPort } from "../../config/values/server-url.ts";
+import { tlsVersion } from "../../config/values/tls-version.ts";
+import { nodeClock } from "../../host/node-clock.ts";
+import { trustSystemCAs } from "../../host/x509/system-cas.ts";
+import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
+import { TlsFileError } from "../../host/tls/tls-material.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
+import type { FlagValues } from "./proxy-arguments.ts";
+import { ProxyStartupError } from "../proxy-main.ts";
+
+/** TLS towards clients: the listening side, and how the proxy calls itself. */
+export interface ProxyServerTls {
+  readonly server: ServerTls;
+  readonly self: UpstreamTls;
+}
+
+/** Towards clients, as the flags say; undefined: none. */
+export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise<ProxyServerTls | undefined> {
+  const files = await serverFiles(flags, logger);
+  if (!files) return undefined;
+  logger.info("gRPC proxy server TLS", { "tls-info": tlsInfo(files) });
+  if (files.certFile === undefined || files.keyFile === undefined) {
+    throw new ProxyStartupError(
+      `cannot listen on TLS for ${flags.text("listen-addr")}: KeyFile and CertFile are not presented`,
+    );
+  }
+  const { certFile, keyFile, trustedCaFile } = files;
+  return wrapFileErrors(() => ({
+    server: new ServerTls(files, logger),
+    self: {
+      cert: readFileSync(certFile),
+      key: readFileSync(keyFile),
+      ...(trustedCaFile !== undefined && { ca: readFileSync(trustedCaFile) }),
+      // Nobody vouches for a certificate that was made on the spot.
+      isUnverified: flags.text("cert-file") === "",
+    },
+  }));
+}
+
+/** Towards the cluster; undefined: none, unless an endpoint is https. */
+export function proxyClientTls(flags: FlagValues, logger: Logger): UpstreamTls | undefined {
+  const [cert, key, ca] = [flags.optionalText("cert"), flags.optionalText("key"), flags.optionalText("cacert")];
+  const isUnverified = flags.isSet("insecure-skip-tls-verify");
+  if (ca === undefined && !isUnverified) trustSystemCAs();
+  if (cert === undefined && key === undefined && ca === undefined && !isUnverified) return undefined;
+  if ((cert === undefined) !== (key === undefined)) {
+    throw new ProxyStartupError(`KeyFile and CertFile must both be present[key: ${key ?? ""}, cert: ${cert ?? ""}]`);
+  }
+  if (isUnverified) {
+    logger.warn(
+      "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.",
+    );
+  }
+  const tls = wrapFileErrors(() => ({
+    cert: cert === undefined ? undefined : readFileSync(cert),
+    key: key === undefined ? undefined : readFileSync(key),
+    ca: ca === undefined ? undefined : readFileSync(ca),
+    isUnverified,
+  }));
+  if (tls.cert && cert !== undefined) refuseCommonName(tls.cert, cert);
+  logger.info("gRPC proxy client TLS", {
+    "tls-info": tlsInfo({ certFile: cert, keyFile: key, trustedCaFile: ca }),
+  });
+  return tls;
+}
+
+/** The cluster would take the name for that of a user, and every client of the proxy would be that user. */
+function refuseCommonName(certificate: Uint8Array, file: string): void {
+  const subject = wrapFileErrors(() => new X509Certificate(certificate).subject) ?? "";
+  const [, commonName] = /(?:^|\n)CN=(.+)/.exec(subject) ?? [];
+  if (commonName !== undefined) throw new ProxyStartupError(`cert has non empty Common Name (${commonName}): ${file}`);
+}
+
+async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles | undefined> {
+  const certFile = flags.optionalText("cert-file");
+  const keyFile = flags.optionalText("key-file");
+  const trustedCaFile = flags.optionalText("trusted-ca-file");
+  const rules = {
+    crlFile: flags.optionalText("client-crl-file"),
+    minVersion: tlsVersion(flags.text("tls-min-version")),
+    maxVersion: tlsVersion(flags.text("tls-max-version")),
+    ciphers: flags.list("listen-cipher-suites").map(parseCipherSuite),
+  };
+  if (certFile !== undefined || keyFile !== undefined || trustedCaFile !== undefined) {
+    return { certFile, keyFile, trustedCaFile, ...rules };
+  }
+  if (!flags.isSet("auto-tls")) return undefined;
+  // What makes certificates is as large as the rest of the proxy.
+  const { selfSigned } = await import("../../host/x509/self-signed.ts");
+  const generated = await selfSigned({
+    folder: join(flags.text("data-dir"), "fixtures", "proxy"),
+    hosts: [splitHostPort(flags.text("listen-addr"))?.host ?? ""],
+    validityYears: flags.number("self-signed-cert-validity"),
+    clock: nodeClock,
+    logger,
+  });
+  return { ...generated, ...rules };
+}
+
+function parseCipherSuite(name: string): string {
+  const cipher = openSslCipher(name);
+  if (cipher === undefined) throw new ProxyStartupError(`unexpected TLS cipher suite ${JSON.stringify(name)}`);
+  return cipher;
+}
+
+function tlsInfo({ certFile = "", keyFile = "", trustedCaFile = "", crlFile = "" }: Partial<TlsFiles>): string {
+  return `cert = ${certFile}, key = ${keyFile}, trusted-ca = ${trustedCaFile}, crl-file = ${crlFile}`;
+}
+
+/** What cannot be read is told in one line. */
+function wrapFileErrors<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof TlsFileError || (error instanceof Error && "code" in error)) {
+      throw new ProxyStartupError(error.message);
+    }
+    throw error;
+  }
+}

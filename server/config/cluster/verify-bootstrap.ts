@@ -1,0 +1,64 @@
+import type { Config } from "../config.ts";
+import { formatInitialCluster } from "./initial-cluster.ts";
+import type { InitialMember } from "./initial-cluster.ts";
+import type { ServerUrl } from "../values/server-url.ts";
+
+/** Whether two lists of URLs lead to the same places, whatever their texts; names may have to be asked for. */
+type SameUrls = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
+
+/** The part of the configuration that says who founds a cluster. */
+export type BootstrapConfig = Pick<
+  Config,
+  "name" | "initialCluster" | "initialAdvertisePeerUrls" | "initialClusterState"
+>;
+
+/**
+ * Why this member cannot found, or join, the cluster that it names; nothing if it can. To be asked only while the data
+ * folder is empty: later the members are what the log says, and the same flags may be out of date.
+ */
+export async function verifyBootstrap(config: BootstrapConfig, sameUrls: SameUrls): Promise<string | undefined> {
+  const localMember = config.initialCluster.find((member) => member.name === config.name);
+  if (localMember === undefined) {
+    return `couldn't find local name ${JSON.stringify(config.name)} in the initial cluster configuration`;
+  }
+  const mismatch =
+    config.initialClusterState === "new" ? await advertiseMismatch(config, localMember, sameUrls) : undefined;
+  if (mismatch !== undefined) return mismatch;
+  return hasDuplicateUrl(config.initialCluster)
+    ? `initial cluster ${formatInitialCluster(config.initialCluster)} has duplicate url`
+    : undefined;
+}
+
+async function advertiseMismatch(
+  config: BootstrapConfig,
+  localMember: InitialMember,
+  sameUrls: SameUrls,
+): Promise<string | undefined> {
+  const advertised = config.initialAdvertisePeerUrls;
+  if (await sameUrls(urlStrings(localMember.peerUrls), urlStrings(advertised))) return undefined;
+  const unadvertised = missingUrls(localMember.peerUrls, advertised);
+  if (unadvertised.length > 0) {
+    const pairs = unadvertised.map((url) => `${config.name}=${url}`).join(",");
+    return `--initial-cluster has ${pairs} but missing from --initial-advertise-peer-urls=${urlStrings(advertised).join(",")}`;
+  }
+  const unlisted = missingUrls(advertised, localMember.peerUrls);
+  if (unlisted.length === 0) return undefined;
+  return (
+    `--initial-advertise-peer-urls has ${unlisted.join(",")} but missing from ` +
+    `--initial-cluster=${formatInitialCluster(config.initialCluster)}`
+  );
+}
+
+function missingUrls(expected: readonly ServerUrl[], actual: readonly ServerUrl[]): readonly string[] {
+  const known = new Set(urlStrings(actual));
+  return urlStrings(expected).filter((url) => !known.has(url));
+}
+
+function hasDuplicateUrl(members: readonly InitialMember[]): boolean {
+  const all = members.flatMap((member) => member.peerUrls.map((url) => url.text));
+  return new Set(all).size < all.length;
+}
+
+function urlStrings(urls: readonly ServerUrl[]): readonly string[] {
+  return urls.map((url) => url.text);
+}

@@ -1,0 +1,28 @@
+import type { TracingConfig } from "../config.ts";
+import { splitHostPort } from "../values/server-url.ts";
+import type { Settings } from "../settings.ts";
+
+const MILLION = 1_000_000;
+
+/** Undefined where tracing is off. */
+export function buildTracingConfig(settings: Settings): TracingConfig | undefined {
+  if (!settings.get("enable-distributed-tracing")) return undefined;
+  return Object.freeze({
+    address: settings.get("distributed-tracing-address"),
+    serviceName: settings.get("distributed-tracing-service-name"),
+    instanceId: settings.get("distributed-tracing-instance-id"),
+    sampledShare: settings.get("distributed-tracing-sampling-rate") / MILLION,
+  });
+}
+
+/** What makes its settings impossible. */
+export function validateTracing(settings: Settings): string | undefined {
+  const tracing = buildTracingConfig(settings);
+  if (!tracing) return undefined;
+  const { address, sampledShare } = tracing;
+  if (sampledShare < 0) return "tracing sampling rate must be positive";
+  if (sampledShare > 1) return `tracing sampling rate must be less than ${MILLION}`;
+  return splitHostPort(address) && URL.parse(`http://${address}`)?.pathname === "/"
+    ? undefined
+    : `--distributed-tracing-address must be "host:port", not ${JSON.stringify(address)}`;
+}

@@ -1,0 +1,32 @@
+import { compatibilityNamed, type Compatibility } from "../../base/compatibility.ts";
+import { formatMinorVersion } from "../../base/minor-version.ts";
+import type { RawSettingsResult } from "../sources/environment.ts";
+import type { FeatureGates } from "./feature-gates.ts";
+import type { RawSettings } from "../sources/raw-settings.ts";
+import { usageError, warning } from "../refusal.ts";
+
+/**
+ * The settings that the chosen release of etcd knows. As there, a flag that it has removed is refused on the command line, and ignored
+ * in the environment and in a file.
+ */
+export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: RawSettings): RawSettingsResult {
+  const { release, removedFlags, unknownGates } = compatibilityNamed(rawSettings.get("compatibility"));
+  const compatibilityFlag = `--compatibility=${formatMinorVersion(release)}`;
+  const gate = unknownGates.find((name) => rawSettings.get("feature-gates")?.includes(name));
+  if (gate !== undefined)
+    return usageError(`unrecognized feature gate: ${gate} (not available with ${compatibilityFlag})`);
+  const isRemoved = (name: string): boolean => removedFlags?.test(name) ?? false;
+  const reason = `removed with ${compatibilityFlag}`;
+  const removedFlag = [...commandLine.keys()].find(isRemoved);
+  if (removedFlag !== undefined) return usageError(`flag provided but not defined: -${removedFlag} (${reason})`);
+  return {
+    kind: "parsed",
+    rawSettings: new Map([...rawSettings].filter(([name]) => !isRemoved(name))),
+    warnings: [...rawSettings.keys()].filter(isRemoved).map((name) => warning(`${name} is ignored (${reason})`)),
+  };
+}
+
+/** Gates that the release does not know are closed, whatever their defaults. */
+export function filterGatesForRelease(gates: FeatureGates, { unknownGates }: Compatibility): FeatureGates {
+  return Object.freeze({ ...gates, ...Object.fromEntries(unknownGates.map((name) => [name, false])) });
+}

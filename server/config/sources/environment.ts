@@ -1,0 +1,58 @@
+import { parseOptionValue } from "../flags/option-value.ts";
+import { ALL_FLAGS } from "../flags/options.ts";
+import { refusal, warning } from "../refusal.ts";
+import type { ConfigWarning, ConfigRefusal } from "../refusal.ts";
+import type { RawSettings } from "./raw-settings.ts";
+
+/** The variables of a process. */
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The settings with those of the environment added, or why they cannot be. */
+export type RawSettingsResult =
+  | { readonly kind: "parsed"; readonly rawSettings: RawSettings; readonly warnings: readonly ConfigWarning[] }
+  | ConfigRefusal;
+
+/** Read elsewhere, or set by etcd's own tests for every server they start. */
+const OTHER_KNOWN_VARIABLES = new Set(["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH"]);
+
+/** The variable that stands for a flag: `ETCD_FOO_BAR` for `--foo-bar`. */
+export function flagVariableName(flag: string): string {
+  return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
+}
+
+/**
+ * Adds the settings of the environment to those of the command line. A setting given in both places is refused: whoever
+ * reads either one would be wrong about the other.
+ */
+export function addEnvironment(commandLine: RawSettings, environment: Environment): RawSettingsResult {
+  const merged = new Map(commandLine);
+  const known = new Set(OTHER_KNOWN_VARIABLES);
+  for (const option of ALL_FLAGS) {
+    if (option.name === "version") continue;
+    const variable = flagVariableName(option.name);
+    known.add(variable);
+    const text = environment[variable];
+    if (text === undefined) continue;
+    if (commandLine.has(option.name)) {
+      return refusal(
+        `conflicting environment variable ${JSON.stringify(variable)} is shadowed by corresponding command-line flag ` +
+          "(either unset environment variable or disable flag)",
+      );
+    }
+    if (text === "") continue;
+    const parsed = parseOptionValue(option, text);
+    if (!parsed.ok) {
+      const shownValue = option.secret ? "" : ` ${JSON.stringify(text)}`;
+      return refusal(`invalid value${shownValue} for ${variable}: ${parsed.reason}`);
+    }
+    merged.set(option.name, text);
+  }
+  return { kind: "parsed", rawSettings: merged, warnings: unrecognizedVariableWarnings(environment, known) };
+}
+
+function unrecognizedVariableWarnings(environment: Environment, known: ReadonlySet<string>): readonly ConfigWarning[] {
+  return Object.keys(environment)
+    .filter((variable) => variable.startsWith("ETCD_") && !known.has(variable))
+    .toSorted()
+    .map((variable) => warning("unrecognized environment variable", { "environment-variable": variable }));
+}

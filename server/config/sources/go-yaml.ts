@@ -1,0 +1,72 @@
+import { createRequire } from "node:module";
+import type * as Yaml from "yaml";
+import { isMapping } from "../../base/is-mapping.ts";
+
+/**
+ * Reads YAML and JSON as etcd's library does (sigs.k8s.io/yaml, on go-yaml v2), which follows YAML 1.1 in part. Scalars that YAML 1.1
+ * and 1.2 read differently, such as `no`, `010` and `1_000`, stay text here: their meaning depends on the type of their setting.
+ */
+
+const TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON)$/;
+const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF)$/;
+const OCTAL = /^[-+]?0[0-7]+$/;
+
+/** The boolean that a word of YAML 1.1 stands for. Any other value is returned as it is. */
+export function coerceYamlBoolean(value: unknown): unknown {
+  if (typeof value !== "string") return value;
+  return TRUE.test(value) || FALSE.test(value) ? TRUE.test(value) : value;
+}
+
+/** Loads the library on first use, because few starts have a file. */
+export function loadYamlLibrary(): typeof Yaml {
+  return createRequire(import.meta.url)("yaml") as typeof Yaml;
+}
+
+/** The text of a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows PowerShell writes it. */
+export function decodeYaml(bytes: Uint8Array): string {
+  const byteOrderMark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
+  if (byteOrderMark === "fffe") return Buffer.from(bytes).toString("utf16le", 2);
+  if (byteOrderMark === "feff") return Buffer.from(bytes).swap16().toString("utf16le", 2);
+  return Buffer.from(bytes).toString("utf8");
+}
+
+/** The value of a file; `null` if it is empty. Integers are bigints. The last of two equal keys wins. Throws if it cannot be read. */
+export function parseGoYaml(text: string): unknown {
+  if (text.includes("\0")) throw new Error("it contains NUL characters: save it as UTF-8");
+  const yaml = loadYamlLibrary();
+  // The library does not take a lone carriage return for a line break.
+  const [first, ...others] = yaml.parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), {
+    uniqueKeys: false,
+    intAsBigInt: true,
+    schema: "core",
+  });
+  if (first === undefined) return null;
+  if (first.errors[0]) throw first.errors[0];
+  if (others.some((document) => nodeToValue(document.contents, document, yaml) !== null)) {
+    throw new Error('it has settings after a second "---", which etcd would ignore: put them into one document');
+  }
+  return nodeToValue(first.contents, first, yaml);
+}
+
+function nodeToValue(node: unknown, document: Yaml.Document, yaml: typeof Yaml): unknown {
+  const convert = (child: unknown): unknown => nodeToValue(child, document, yaml);
+  if (yaml.isAlias(node)) {
+    const target = node.resolve(document);
+    if (!target) throw new Error(`unknown anchor '${node.source}' referenced`);
+    return convert(target);
+  }
+  if (yaml.isSeq(node)) return node.items.map(convert);
+  if (yaml.isMap(node)) {
+    return Object.fromEntries(node.items.flatMap(({ key, value }) => expandMergeKey(convert(key), convert(value))));
+  }
+  if (!yaml.isScalar(node)) return null;
+  return OCTAL.test(node.source ?? "") ? node.source : node.value;
+}
+
+/** Unlike in the YAML specification, a merge overwrites the keys above it. Among merged mappings the first one wins. */
+function expandMergeKey(key: unknown, value: unknown): readonly (readonly [string, unknown])[] {
+  if (key !== "<<") return [[String(key), value]];
+  const mappings: readonly unknown[] = Array.isArray(value) ? value.toReversed() : [value];
+  if (!mappings.every(isMapping)) throw new Error("map merge requires map or sequence of maps as the value");
+  return mappings.flatMap((mapping) => Object.entries(mapping));
+}

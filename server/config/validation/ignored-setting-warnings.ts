@@ -1,0 +1,31 @@
+import { FEATURE_GATE_NAMES, FEATURE_GATES, gateStatus } from "../flags/feature-gates.ts";
+import { OPTIONS, getOption } from "../flags/options.ts";
+import type { OptionName } from "../flags/options.ts";
+import { warning } from "../refusal.ts";
+import type { ConfigWarning } from "../refusal.ts";
+import type { Settings } from "../settings.ts";
+
+/** One warning for each ignored flag that is set, and for each ignored feature gate that is switched on. */
+export function ignoredSettingWarnings(settings: Settings): readonly ConfigWarning[] {
+  const flags = OPTIONS.filter(
+    ({ name }) => getOption(name).status === "ignored" && differsFromDefault(settings, name),
+  );
+  const enabled = settings.get("feature-gates");
+  const gates = FEATURE_GATE_NAMES.filter(
+    (name) => gateStatus(name) === "ignored" && enabled[name] && !FEATURE_GATES[name].default,
+  );
+  return [
+    ...flags.map(({ name }) => noEffectWarning(`--${settings.writtenAs(name)}`, getOption(name).help)),
+    ...gates.map((name) => noEffectWarning(`feature gate ${name}`, FEATURE_GATES[name].help)),
+  ];
+}
+
+function noEffectWarning(setting: string, help: string): ConfigWarning {
+  return warning(`${setting} is accepted and has no effect`, { help });
+}
+
+/** Whether the value is another one than the default; `1m` and `60s` are one value. */
+function differsFromDefault(settings: Settings, name: OptionName): boolean {
+  if (!settings.isSet(name) || settings.rawValue(name) === getOption(name).default) return false;
+  return JSON.stringify(settings.get(name)) !== JSON.stringify(settings.getDefault(name));
+}

@@ -1,0 +1,50 @@
+import { join, resolve } from "node:path";
+import { isMapping } from "../../base/is-mapping.ts";
+import { loadYamlLibrary } from "../sources/go-yaml.ts";
+import { refusal, type ConfigRefusal } from "../refusal.ts";
+
+type ReadFile = (path: string) => string;
+
+/**
+ * Older releases read the configuration file as YAML 1.2 with exact keys. With `Data-Dir: d`, for example, they kept their data in
+ * the default data dir. Refuses a start that would leave such data behind and begin with an empty data dir.
+ */
+export function refuseMovedDataDir(
+  { path, text }: { readonly path: string; readonly text: string },
+  dataDir: string,
+  readFile: ReadFile,
+): ConfigRefusal | undefined {
+  const former = formerDataDir(text);
+  if (former === undefined || resolve(former) === resolve(dataDir)) return undefined;
+  if (!containsMember(former, readFile) || containsMember(dataDir, readFile)) return undefined;
+  return refusal(
+    `${path} sets the data directory to ${JSON.stringify(dataDir)}, which contains no member. An ` +
+      `older release read this file differently and stored its data in ${JSON.stringify(former)}: move ` +
+      `that directory, or set data-dir: ${JSON.stringify(former)}`,
+  );
+}
+
+function formerDataDir(text: string): string | undefined {
+  let file: unknown;
+  try {
+    file = loadYamlLibrary().parse(text, { logLevel: "error" });
+  } catch {
+    // They refused such a file.
+    return undefined;
+  }
+  if (!isMapping(file)) return undefined;
+  return scalarText(file["data-dir"]) || `${scalarText(file["name"]) || "default"}.etcd`;
+}
+
+function scalarText(value: unknown): string {
+  return typeof value === "string" || typeof value === "number" || typeof value === "boolean" ? String(value) : "";
+}
+
+function containsMember(dataDir: string, readFile: ReadFile): boolean {
+  try {
+    readFile(join(dataDir, "member/format"));
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,80 @@
+import { hexId } from "../../base/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PastRemoval } from "../../ports/log.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { MessageType } from "../../proto/raft-message.ts";
+
+/** How often the log says what is waited for, and when for the first time: others may have elected a leader by then. */
+const REMINDER_INTERVAL_MS = 60_000;
+const FIRST_REMINDER_MS = 5000;
+
+/** By these somebody becomes leader with this member's help. */
+const ELECTION_MESSAGES: ReadonlySet<MessageType> = new Set([
+  MessageType.Vote,
+  MessageType.PreVote,
+  MessageType.TimeoutNow,
+]);
+
+export interface ElectionHoldOptions {
+  /** What the last process was told, if it left a mark (`data-dir/safeguards/removal-marker`). */
+  readonly pastRemoval: PastRemoval | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Whether this process has known a leader. */
+  readonly hasHadLeader: () => boolean;
+}
+
+/**
+ * Keeps a member from campaigning and voting after peers have reported that the cluster continued without it. The hold
+ * begins when the member decides to exit for that reason, and applies again at its next start. If the peers repeat the
+ * report, the member exits again (`removal-claims`, `other-data`). If a leader is elected without it, the hold is
+ * lifted.
+ *
+ * Ordinary messages from peers do not lift the hold: those peers may not have applied the removal yet, or may run on an
+ * older copy of their disks. The hold costs nothing, because a removed member never rejoins under the same ID, and a
+ * cluster that still includes it elects a leader without it.
+ */
+export class ElectionHold {
+  readonly #options: ElectionHoldOptions;
+  #pastRemoval: PastRemoval | undefined;
+  #isExiting = false;
+  #nextReminderMs: number;
+
+  constructor(options: ElectionHoldOptions) {
+    this.#options = options;
+    this.#pastRemoval = options.pastRemoval;
+    this.#nextReminderMs = options.clock.monotonicMs() + FIRST_REMINDER_MS;
+  }
+
+  /** Whether this member neither stands for election nor votes. */
+  get isActive(): boolean {
+    return this.#isExiting || this.#pastRemoval !== undefined;
+  }
+
+  /** Whether a message is not for a member that abstains. */
+  shouldDrop(type: MessageType): boolean {
+    return this.isActive && ELECTION_MESSAGES.has(type);
+  }
+
+  /** The member ends, in a moment. */
+  holdUntilExit(): void {
+    this.#isExiting = true;
+  }
+
+  /** To be called at every tick. */
+  tick(): void {
+    if (!this.#pastRemoval) return;
+    const { clock, logger, hasHadLeader } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (hasHadLeader()) {
+      this.#pastRemoval = undefined;
+    } else if (nowMs >= this.#nextReminderMs) {
+      this.#nextReminderMs = nowMs + REMINDER_INTERVAL_MS;
+      logger.warn(
+        "peers reported that the cluster continues without this member, so it does not vote until they are " +
+          `reachable again: ${this.#pastRemoval.advice}`,
+        { "remote-peer-ids": this.#pastRemoval.reporters.map(hexId) },
+      );
+    }
+  }
+}

@@ -1,0 +1,103 @@
+import { hexId, type NodeId } from "../../base/ids.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { LogClient } from "../../ports/log.ts";
+import type { DataMismatch } from "../../ports/peer-handlers.ts";
+import type { RawNode } from "../../raft/raw-node.ts";
+import { lacksQuorum } from "./lacks-quorum.ts";
+
+export interface IncompatiblePeersOptions {
+  readonly raft: Pick<RawNode, "status">;
+  readonly logger: Logger;
+  readonly client: Pick<LogClient, "onOriginMismatch">;
+  /** Whether this data dir may be one that was begun in the place of a lost one: it has not been in service, or ended for that reason. */
+  readonly mayBeSuperseded: boolean;
+  readonly onSuperseded: LogClient["onSuperseded"];
+}
+
+const MISMATCH_MESSAGES: Readonly<Record<Exclude<DataMismatch, "rejoin-pending">, string>> = {
+  origin:
+    "a peer started from different initial data than this member; check that the same snapshot was restored " +
+    "on every member",
+  "peer-lost-disk":
+    "ignoring a peer that returned with a different disk and has lost writes that it acknowledged. If the " +
+    "writes that it has accepted since are not needed, empty its data directory and start it with " +
+    "--initial-cluster-state=existing. If it was restored to replace this cluster, stop this member",
+  "self-lost-disk":
+    "a peer ignores this member because it knows it with a different disk; if that disk was lost, the peer " +
+    "may still hold its data",
+  superseded:
+    "a peer knows this member with a different disk, and its cluster is running without this member. If this " +
+    "member is serving too, decide which data to keep and stop the other side. Otherwise, empty this " +
+    "member's data directory and start it with --initial-cluster-state=existing",
+  diverged:
+    "ignoring a peer whose history has diverged: it has different writes at the same index. Members may have " +
+    "been started from older copies of their data directories. Back up both sides and decide which data to " +
+    "keep, then rejoin the other members with empty data directories",
+  "duplicate-peer":
+    "ignoring a second process that claims the ID of a running member; unless that member has just " +
+    "restarted, a copy of its data directory is in use and must be stopped",
+  "duplicate-self":
+    "a peer ignores this process because another process responds at this member's peer URLs. Unless this " +
+    "member has just restarted, its data directory is a copy: stop this process, and start new members with " +
+    "an empty data directory",
+};
+
+const MAJORITY_LOST_DISKS_MESSAGE =
+  "a majority of members have lost their disks, and this member still holds the cluster's data. Back up " +
+  "all data directories and stop the other members. Then start this member with --force-new-cluster and " +
+  "add the others again with empty data directories. This discards any writes that they have accepted since";
+
+/** How many differences are told: strangers can call themselves by any id. */
+const MAX_REPORTED = 100;
+
+/** Peers with whose data this member's do not go together. They and this member hear nothing of each other. */
+export class IncompatiblePeers {
+  readonly #options: IncompatiblePeersOptions;
+  /** Which differences to which peers were told. */
+  readonly #reported = new Set<string>();
+  /** Peers whose logs began after other data. */
+  readonly #peersWithOtherOrigin = new Set<NodeId>();
+  readonly #peersWithLostDisk = new Set<NodeId>();
+  /** Peers whose cluster works without this member. */
+  readonly #supersedingPeers = new Set<NodeId>();
+
+  constructor(options: IncompatiblePeersOptions) {
+    this.#options = options;
+  }
+
+  report(peer: NodeId, mismatch: DataMismatch): void {
+    if (mismatch === "rejoin-pending") return;
+    const key = `${hexId(peer)} ${mismatch}`;
+    if (this.#reported.has(key) || this.#reported.size >= MAX_REPORTED) return;
+    this.#reported.add(key);
+    const { raft, logger, client } = this.#options;
+    logger.error(MISMATCH_MESSAGES[mismatch], { "remote-peer-id": hexId(peer) });
+    if (mismatch === "peer-lost-disk") this.#onPeerLostDisk(peer);
+    if (mismatch === "superseded") this.#onSuperseded(peer);
+    if (mismatch !== "origin") return;
+    this.#peersWithOtherOrigin.add(peer);
+    client.onOriginMismatch(lacksQuorum(raft, (id) => !this.#peersWithOtherOrigin.has(id)));
+  }
+
+  /**
+   * One of this member's own cluster has one voice: it alone may have been started with --force-new-cluster. A stranger speaks for a cluster
+   * that this member's log knows nothing of, as it does if its founder founds it again.
+   */
+  #onSuperseded(peer: NodeId): void {
+    const { raft, mayBeSuperseded, onSuperseded } = this.#options;
+    if (!mayBeSuperseded) return;
+    this.#supersedingPeers.add(peer);
+    const { incoming, outgoing, learners, learnersNext } = raft.status().configuration;
+    const isKnownMember = [incoming, outgoing, learners, learnersNext].some((ids) => ids.has(peer));
+    if (!isKnownMember || lacksQuorum(raft, (id) => !this.#supersedingPeers.has(id)))
+      onSuperseded([...this.#supersedingPeers]);
+  }
+
+  #onPeerLostDisk(peer: NodeId): void {
+    const { raft, logger } = this.#options;
+    const hasQuorumLostData = (): boolean => lacksQuorum(raft, (id) => !this.#peersWithLostDisk.has(id));
+    const hadQuorumLostData = hasQuorumLostData();
+    this.#peersWithLostDisk.add(peer);
+    if (!hadQuorumLostData && hasQuorumLostData()) logger.error(MAJORITY_LOST_DISKS_MESSAGE);
+  }
+}

@@ -1,0 +1,351 @@
+import { DEFAULT_COMPATIBILITY, type Compatibility } from "../../base/compatibility.ts";
+import { ExplainedError } from "../../base/explained-error.ts";
+import { must } from "../../base/assert.ts";
+import { hexId, type ClusterId, type NodeId } from "../../base/ids.ts";
+import { memberJson } from "../../cluster/member-json.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { PeerCalls, RemoteMember, RemoteMembers } from "../../ports/network.ts";
+import { encodeConfChange } from "../../proto/raft-codec-confchange.ts";
+import { ConfChangeType, EntryType, type Entry, type HardState } from "../../proto/raft-message.ts";
+import { computeClusterId, memberId } from "./member-id.ts";
+import { readableMembers } from "../safeguards/readable-members.ts";
+import { sameStrings, type SameUrls } from "./same-urls.ts";
+
+/** How long one peer may take to say whether it knows us. */
+const PEER_TIMEOUT_MS = 1000;
+/** How long a running cluster's member may take to list its members. */
+const JOIN_TIMEOUT_MS = 10_000;
+
+/** One member of `--initial-cluster`. */
+export interface InitialMember {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+export interface InitialCluster {
+  readonly selfName: string;
+  readonly token: string;
+  readonly members: readonly InitialMember[];
+  /** Who this member has to be if it joins a running cluster; undefined: whoever the cluster has at its peer URLs. */
+  readonly joinsAs?: MemberIdentity | undefined;
+}
+
+/** A member, and the cluster that it is one of. */
+export interface MemberIdentity {
+  readonly selfId: NodeId;
+  readonly clusterId: ClusterId;
+}
+
+/** Who a fresh member is, and what its log begins with. */
+export interface BootstrapState extends MemberIdentity {
+  readonly entries: readonly Entry[];
+  readonly hardState: HardState;
+  /** The members as known before any entry is applied: whom to talk to first. */
+  readonly peers: readonly RemoteMember[];
+}
+
+/** A start that must not happen; its message says why. */
+export class BootstrapError extends ExplainedError {
+  override readonly name = "BootstrapError";
+}
+
+/** A start as the wrong member, or in the wrong cluster: trying again does not help. */
+export class WrongMemberError extends BootstrapError {}
+
+/** Listens for members that miss this one, and resolves with their peer URLs. */
+export type FindEarlyPeers = () => Promise<readonly string[]>;
+
+/**
+ * The identity of a member of a new cluster, once no peer says that it was born before. The flags of a lone founder name
+ * nobody to ask: members that joined it later are known by their calls.
+ */
+export async function bootstrapNew(
+  cluster: InitialCluster,
+  calls: PeerCalls,
+  earlyPeers?: FindEarlyPeers,
+): Promise<BootstrapState> {
+  const identity = newClusterIdentity(cluster);
+  const { selfId, peers } = identity;
+  const initialPeers = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
+  const earlyPeerUrls = initialPeers.length === 0 && earlyPeers ? await earlyPeers() : [];
+  await rejectSecondBootstrap(identity, [...initialPeers, ...earlyPeerUrls.map((url) => [url])], calls);
+  return identity;
+}
+
+/** What each member of a new cluster finds out by itself: its id, the cluster's, and the same first entries. */
+export function newClusterIdentity(cluster: InitialCluster): BootstrapState {
+  const members = withIds(cluster);
+  const self = must(members.find((member) => member.name === cluster.selfName));
+  const ids = members.map((member) => member.id);
+  const entries = members.map((member, position): Entry => {
+    const context = new TextEncoder().encode(memberJson({ ...member, replaces: undefined }));
+    const data = encodeConfChange({ id: 0n, type: ConfChangeType.AddNode, nodeId: member.id, context });
+    return { type: EntryType.ConfChange, term: 1, index: position + 1, data };
+  });
+  return {
+    selfId: self.id,
+    clusterId: computeClusterId(ids),
+    entries,
+    hardState: { term: 1, vote: 0n, commit: entries.length },
+    peers: members,
+  };
+}
+
+/** Whom a member that joins a running cluster asks, and how it knows its URLs there. */
+export interface JoinDependencies {
+  readonly calls: PeerCalls;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly compatibility?: Compatibility | undefined;
+  /** Asked where the texts of URLs differ; without it they are different. */
+  readonly sameUrls?: SameUrls | undefined;
+}
+
+/** The identity of a member that was added to a running cluster. */
+export async function bootstrapExisting(
+  cluster: InitialCluster,
+  dependencies: JoinDependencies,
+): Promise<BootstrapState> {
+  const { calls, logger, sameUrls } = dependencies;
+  const others = cluster.members.filter((member) => member.name !== cluster.selfName);
+  const remote = await membersOfRunningCluster(others, calls, logger);
+  const configuredSelf = must(cluster.members.find((member) => member.name === cluster.selfName));
+  const self = cluster.joinsAs
+    ? findExpectedLearner(remote, configuredSelf, cluster.joinsAs)
+    : await findMemberByFlags(remote, cluster, sameUrls);
+  await checkVersions(remote.members, self.id, dependencies);
+  if (!cluster.joinsAs) await checkSafeToRejoin(self, remote.members, dependencies);
+  return {
+    selfId: self.id,
+    clusterId: remote.clusterId,
+    entries: [],
+    hardState: { term: 0, vote: 0n, commit: 0 },
+    peers: remote.members,
+  };
+}
+
+/**
+ * The member that whoever added it has told us to be: a learner that has never run, at our peer URLs. Both sides have these
+ * from whoever added it, so they are the same letter for letter, and no name is asked for.
+ */
+function findExpectedLearner(
+  remote: RemoteMembers,
+  configuredSelf: InitialMember,
+  expected: MemberIdentity,
+): RemoteMember {
+  const id = hexId(expected.selfId);
+  const urls = configuredSelf.peerUrls.join(",");
+  if (remote.clusterId !== expected.clusterId) {
+    throw new WrongMemberError(
+      `refusing to join: the responding cluster has ID ${hexId(remote.clusterId)}, but ` +
+        `${hexId(expected.clusterId)} was expected`,
+    );
+  }
+  const self = withoutReplacedVoters(remote.members).find((member) =>
+    sameStrings(member.peerUrls, configuredSelf.peerUrls),
+  );
+  if (!self) {
+    throw new BootstrapError(
+      `the running cluster has no member with the peer URLs ${urls}: add it as a learner before starting it ` +
+        `as ${id}`,
+    );
+  }
+  if (self.id !== expected.selfId) {
+    throw new BootstrapError(
+      `the member with the peer URLs ${urls} has ID ${hexId(self.id)}, not ${id}: start it with the ID ` +
+        "that the cluster lists",
+    );
+  }
+  if (!self.isLearner || self.clientUrls.length > 0) {
+    throw new WrongMemberError(
+      `member ${id} has run before and has lost its data, so it must not rejoin; replace it with a member ` +
+        "that has a new ID",
+    );
+  }
+  return self;
+}
+
+/** The member that the running cluster has at our peer URLs, if the flags name the same members as it does. */
+async function findMemberByFlags(
+  remote: RemoteMembers,
+  { members: configured, selfName }: InitialCluster,
+  sameUrls: SameUrls | undefined,
+): Promise<RemoteMember> {
+  const clusterMembers = withoutReplacedVoters(remote.members);
+  if (clusterMembers.length !== configured.length) {
+    throw new BootstrapError(
+      `member count is unequal: --initial-cluster lists ${String(configured.length)} members, but the running ` +
+        `cluster has ${String(clusterMembers.length)}: add the member first ("etcdctl member add") and list all members`,
+    );
+  }
+  const members = sameUrls ? await withClusterUrls(configured, clusterMembers, sameUrls) : configured;
+  const configuredSelf = must(members.find((member) => member.name === selfName));
+  const self = clusterMembers.find((member) => sameStrings(member.peerUrls, configuredSelf.peerUrls));
+  if (!self) {
+    throw new BootstrapError(
+      `the running cluster has no member with the peer URLs ${configuredSelf.peerUrls.join(",")}: ` +
+        `add the member first ("etcdctl member add"), with exactly these URLs`,
+    );
+  }
+  for (const member of members) {
+    if (!remote.members.some((candidate) => sameStrings(candidate.peerUrls, member.peerUrls))) {
+      throw new BootstrapError(
+        `unmatched member while checking PeerURLs: ${member.name} (${member.peerUrls.join(",")}) is not in the running cluster`,
+      );
+    }
+  }
+  return self;
+}
+
+/** The named members with the URLs that the cluster has for them, where it writes them otherwise. */
+async function withClusterUrls(
+  configured: readonly InitialMember[],
+  clusterMembers: readonly RemoteMember[],
+  sameUrls: SameUrls,
+): Promise<readonly InitialMember[]> {
+  const isKnown = ({ peerUrls }: InitialMember): boolean =>
+    clusterMembers.some((clusterMember) => sameStrings(clusterMember.peerUrls, peerUrls));
+  const unmatched = clusterMembers.filter(
+    (clusterMember) => !configured.some(({ peerUrls }) => sameStrings(clusterMember.peerUrls, peerUrls)),
+  );
+  const members: InitialMember[] = [];
+  for (const member of configured) {
+    const matches = isKnown(member)
+      ? []
+      : await Promise.all(unmatched.map((clusterMember) => sameUrls(clusterMember.peerUrls, member.peerUrls)));
+    const [clusterMember] = matches.includes(true) ? unmatched.splice(matches.indexOf(true), 1) : [];
+    members.push(clusterMember ? { ...member, peerUrls: clusterMember.peerUrls } : member);
+  }
+  return members;
+}
+
+/** A learner may have the URLs of the voter that it replaces: whoever starts there now is the learner. */
+function withoutReplacedVoters(members: readonly RemoteMember[]): readonly RemoteMember[] {
+  return members.filter(
+    (member) =>
+      member.isLearner || !members.some((other) => other.isLearner && sameStrings(other.peerUrls, member.peerUrls)),
+  );
+}
+
+function withIds(cluster: InitialCluster): readonly RemoteMember[] {
+  return cluster.members
+    .map(({ name, peerUrls }) => ({
+      id: memberId(peerUrls, cluster.token),
+      name,
+      peerUrls: peerUrls.toSorted(),
+      clientUrls: [],
+      isLearner: false,
+    }))
+    .toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** A member that the others have seen alive once must not begin again with an empty disk. */
+async function rejectSecondBootstrap(
+  { selfId, clusterId }: MemberIdentity,
+  peers: readonly (readonly string[])[],
+  calls: PeerCalls,
+): Promise<void> {
+  const results = await Promise.allSettled(peers.map((peerUrls) => calls.members(peerUrls, PEER_TIMEOUT_MS)));
+  for (const result of results) {
+    if (result.status === "rejected") continue;
+    const { members } = result.value;
+    const listedSelf = members.find((member) => member.id === selfId);
+    // A peer that knows somebody's client URLs has applied all founders.
+    if (
+      !listedSelf &&
+      result.value.clusterId === clusterId &&
+      members.some(({ clientUrls }) => clientUrls.length > 0)
+    ) {
+      throw new BootstrapError(
+        `member ${hexId(selfId)} has been permanently removed from the cluster that these flags bootstrapped: ` +
+          'add it again ("etcdctl member add") and start it with the flags that the command prints',
+      );
+    }
+    if (listedSelf && listedSelf.clientUrls.length > 0) {
+      throw new BootstrapError(
+        `member ${hexId(selfId)} has already been bootstrapped: its data directory is empty, but the cluster ` +
+          "knows it. To rejoin, start it with --initial-cluster-state=existing and all members in " +
+          "--initial-cluster. If the other members depend on the data that it held, remove it and add it again " +
+          '("etcdctl member remove", "etcdctl member add")',
+      );
+    }
+  }
+}
+
+/**
+ * A voter that has run before may come back with an empty disk, as etcd's do, once nobody needs what it held: what was committed until
+ * now is on a majority without it.
+ */
+async function checkSafeToRejoin(
+  self: RemoteMember,
+  members: readonly RemoteMember[],
+  dependencies: JoinDependencies,
+): Promise<void> {
+  const voters = members.filter((member) => !member.isLearner);
+  // The other one of two has everything that was ever acknowledged.
+  if (self.clientUrls.length === 0 || self.isLearner || voters.length <= 2) return;
+  const others = voters.filter((member) => member.id !== self.id);
+  const minCount = Math.floor(voters.length / 2) + 1;
+  const readable = await readableMembers(others, { minCount, timeoutMs: JOIN_TIMEOUT_MS }, dependencies);
+  if (readable.length >= minCount) return;
+  throw new BootstrapError(
+    `member ${hexId(self.id)} has run before, and its data directory is empty. Writes that it acknowledged ` +
+      `may be missing elsewhere, because only ${String(readable.length)} of the other members can serve ` +
+      `reads and ${String(minCount)} are needed. Start the other members first, then this one`,
+  );
+}
+
+async function membersOfRunningCluster(others: readonly InitialMember[], calls: PeerCalls, logger: Logger) {
+  const urls = others.flatMap((member) => member.peerUrls).toSorted();
+  if (urls.length === 0) {
+    throw new BootstrapError(
+      "cannot fetch cluster info from peer urls: --initial-cluster lists only this member. List the running " +
+        "members too, or bootstrap a new cluster with --initial-cluster-state=new",
+    );
+  }
+  for (const url of urls) {
+    try {
+      return await calls.members([url], JOIN_TIMEOUT_MS);
+    } catch (error) {
+      logger.warn("failed to get cluster response", { address: url, error: String(error) });
+    }
+  }
+  throw new BootstrapError(
+    `cannot fetch cluster info from peer urls: none of ${urls.join(",")} responded to /members; check that ` +
+      "they are running and reachable from this host",
+  );
+}
+
+async function checkVersions(
+  members: readonly RemoteMember[],
+  self: NodeId,
+  dependencies: JoinDependencies,
+): Promise<void> {
+  const { calls, compatibility: { version: ownVersion } = DEFAULT_COMPATIBILITY } = dependencies;
+  const others = members.filter((member) => member.id !== self);
+  const results = await Promise.allSettled(others.map((member) => calls.version(member.peerUrls, JOIN_TIMEOUT_MS)));
+  const [ownMajor, ownMinor] = majorMinor(ownVersion);
+  let hasResponse = false;
+  for (const result of results) {
+    if (result.status === "rejected") continue;
+    hasResponse = true;
+    const version = result.value.etcdcluster;
+    if (version === "not_decided") continue;
+    const [major, minor] = majorMinor(version);
+    if (major !== ownMajor || minor > ownMinor) {
+      throw new BootstrapError(
+        `incompatible with current running cluster: its version is ${version}, but this member's is ${ownVersion}; ` +
+          "check --compatibility",
+      );
+    }
+  }
+  if (!hasResponse && others.length > 0) {
+    throw new BootstrapError("incompatible with current running cluster: no member responded to /version");
+  }
+}
+
+function majorMinor(version: string): readonly [number, number] {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return [major, minor];
+}

@@ -1,0 +1,126 @@
+import { runToCompletion } from "../../base/slices.ts";
+import { join } from "node:path";
+import { StateMachine } from "../../apply/state-machine.ts";
+import type { Store } from "../../backend/store.ts";
+import type { Disk } from "../../ports/disk.ts";
+import { removeWal, Wal, walExists } from "../../wal/wal.ts";
+import { bootstrapExisting, bootstrapNew, type BootstrapState } from "./bootstrap.ts";
+import { removeLeftovers, storeFolder, syncDirectoryEntries, type DataFolder } from "../data-folder.ts";
+import { EMPTY_ORIGIN, type DataOrigin } from "../safeguards/data-origin.ts";
+import { makeDurableFolder } from "../durable-folder.ts";
+import {
+  newLogIdentity,
+  readLogIdentity,
+  writeLogIdentity,
+  writeStoreIdentity,
+  type LogIdentity,
+} from "../safeguards/identity-marker.ts";
+import { isSameMember } from "../permits/permitted-member.ts";
+import type { RecoveredMember, RecoverOptions } from "../recovered.ts";
+import { encodeWalMetadata, surveyWal } from "../wal-survey.ts";
+
+export const EMPTY_CONF_STATE = {
+  voters: [],
+  learners: [],
+  votersOutgoing: [],
+  learnersNext: [],
+  autoLeave: false,
+};
+
+/**
+ * Begins a member. The order is what later starts judge by (`data-verdict`): first the log, with its mark, then the store
+ * gets its name, then the log's first entry is written. Only for a data dir in which nothing has ever been kept.
+ */
+export async function firstStart(options: RecoverOptions): Promise<RecoveredMember> {
+  const { disk, folder, cluster, clusterState, calls, earlyPeers } = options;
+  const identity =
+    clusterState === "new"
+      ? await bootstrapNew(cluster, calls, earlyPeers)
+      : await bootstrapExisting(cluster, { ...options, compatibility: options.machine.compatibility });
+  await discardStores(disk, folder);
+  const origin = clusterState === "new" ? EMPTY_ORIGIN : undefined;
+  const { wal, logIdentity } =
+    (await reuseEmptyWal(options, identity, origin)) ?? (await makeWal(options, identity, origin));
+  const path = storeFolder(folder, 0);
+  const store = await makeStore(options, path, logIdentity);
+  const machine = new StateMachine({ ...options.machine, memberId: identity.selfId });
+  runToCompletion(machine.loader().finish());
+  await wal.append({ entries: identity.entries, hardState: identity.hardState, sync: true });
+  return {
+    ...identity,
+    logIdentity,
+    replica: { machine, store, storeFolder: path, confState: EMPTY_CONF_STATE },
+    wal,
+    log: {
+      snapshot: undefined,
+      entries: identity.entries,
+      hardState: identity.hardState,
+      appliedIndex: 0,
+      confState: undefined,
+    },
+    isFresh: true,
+  };
+}
+
+/** An empty store that belongs to a log. It has its mark before it has its name. */
+export async function makeStore(
+  { disk, folder, openStore }: Pick<RecoverOptions, "disk" | "folder" | "openStore">,
+  path: string,
+  logIdentity: LogIdentity,
+): Promise<Store> {
+  const temporaryPath = join(folder.snapshots, "store-first");
+  await disk.remove(temporaryPath);
+  await (await openStore(temporaryPath)).close();
+  await writeStoreIdentity(disk, temporaryPath, { ...logIdentity, bornAt: 0, walFolder: folder.wal });
+  await disk.rename(temporaryPath, path);
+  await disk.syncFolder(folder.member);
+  return openStore(path);
+}
+
+/** Stores that were never used: they lose their names first, so that a crash leaves none that is there in part. */
+async function discardStores(disk: Disk, folder: DataFolder): Promise<void> {
+  for (const name of await disk.list(folder.member)) {
+    if (!name.startsWith("store-")) continue;
+    const discardPath = join(folder.snapshots, name);
+    await disk.remove(discardPath);
+    await disk.rename(join(folder.member, name), discardPath);
+  }
+  await disk.syncFolder(folder.member);
+  await removeLeftovers(disk, folder, "");
+}
+
+async function makeWal(
+  { disk, folder, walSegmentBytes: segmentBytes, random }: RecoverOptions,
+  identity: BootstrapState,
+  origin: DataOrigin | undefined,
+): Promise<{ readonly wal: Wal; readonly logIdentity: LogIdentity }> {
+  const logIdentity = newLogIdentity(identity, random, origin);
+  await makeDurableFolder(disk, folder.wal);
+  await writeLogIdentity(disk, folder.wal, logIdentity);
+  return {
+    wal: await Wal.create(disk, folder.wal, { metadata: encodeWalMetadata(identity), segmentBytes }),
+    logIdentity,
+  };
+}
+
+/**
+ * The log that an earlier first start has left, if it is the same member's. It goes on to be used, so that there is no
+ * moment without a log: a member that is known to have one would count as lost. Another one, which is as empty, is removed.
+ */
+async function reuseEmptyWal(
+  { disk, folder, walSegmentBytes: segmentBytes }: RecoverOptions,
+  identity: BootstrapState,
+  origin: DataOrigin | undefined,
+): Promise<{ readonly wal: Wal; readonly logIdentity: LogIdentity } | undefined> {
+  if (!(await walExists(disk, folder.wal))) return undefined;
+  await syncDirectoryEntries(disk, folder);
+  const existingIdentity = await readLogIdentity(disk, folder.wal);
+  if (existingIdentity && isSameMember(await surveyWal(disk, folder.wal), identity)) {
+    const logIdentity = { ...existingIdentity, origin };
+    if (existingIdentity.origin !== origin) await writeLogIdentity(disk, folder.wal, logIdentity);
+    const { wal } = await Wal.open(disk, folder.wal, { from: { index: 0, term: 0 }, segmentBytes });
+    return { wal, logIdentity };
+  }
+  await removeWal(disk, folder.wal);
+  return undefined;
+}

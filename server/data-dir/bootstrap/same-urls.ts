@@ -1,0 +1,93 @@
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { pause } from "../../ports/pause.ts";
+
+/** How long names are asked for, over all comparisons of one start (etcd's VerifyBootstrap). */
+const RESOLVE_TIMEOUT_MS = 30_000;
+const RETRY_EVERY_MS = 1000;
+
+/** Whether two lists of URLs lead to the same places. */
+export type SameUrls = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
+
+export interface ResolverDependencies {
+  /** One address of a host; an address leads to itself. */
+  readonly resolveHost: (host: string) => Promise<string>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Whether two lists hold the same URLs, letter for letter. */
+export function sameStrings(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.toSorted().join(" ") === b.toSorted().join(" ");
+}
+
+/**
+ * Compares URLs as etcd does (netutil.URLStringsEqual): where their texts differ, the hosts' addresses decide. A name that
+ * has no address yet is asked for again; one that has none in the end is like no other.
+ */
+export function sameUrlsByAddress(resolver: ResolverDependencies): SameUrls {
+  let deadlineMs: number | undefined;
+  const lookups = new Map<string, Promise<string>>();
+  function resolveCached(host: string): Promise<string> {
+    deadlineMs ??= resolver.clock.monotonicMs() + RESOLVE_TIMEOUT_MS;
+    const address = lookups.get(host) ?? resolveWithDeadline(deadlineMs, host, resolver);
+    lookups.set(host, address);
+    return address;
+  }
+  return async (a, b) => {
+    if (sameStrings(a, b)) return true;
+    const [left, right] = [a.map(splitUrl), b.map(splitUrl)];
+    // No address can make up for another port.
+    if (!sameStrings(left.map(withoutHost), right.map(withoutHost))) return false;
+    const resolveAll = (urls: readonly UrlParts[]): Promise<readonly string[]> =>
+      Promise.all(urls.map(async (url) => `${withoutHost(url)} ${url.host && (await resolveCached(url.host))}`));
+    return sameStrings(...(await Promise.all([resolveAll(left), resolveAll(right)])));
+  };
+}
+
+interface UrlParts {
+  /** Empty: there is none to ask for. */
+  readonly host: string;
+  readonly scheme: string;
+  readonly rest: string;
+}
+
+function splitUrl(text: string): UrlParts {
+  const url = URL.parse(text);
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") return { host: "", scheme: "", rest: text };
+  const host = url.hostname.replace(/^\[|\]$/g, "");
+  return { host, scheme: url.protocol, rest: `${url.port}${url.pathname}${url.search}` };
+}
+
+function withoutHost({ scheme, rest }: UrlParts): string {
+  return `${scheme}${rest}`;
+}
+
+/** The address of a host, or its name if it has none until then. */
+async function resolveWithDeadline(deadlineMs: number, host: string, resolver: ResolverDependencies): Promise<string> {
+  if (host === "localhost") return "127.0.0.1";
+  const { clock, logger } = resolver;
+  const { promise: timedOut, resolve: onTimeout } = Promise.withResolvers<string>();
+  const timer = clock.after(deadlineMs - clock.monotonicMs(), () => {
+    logger.warn("failed to resolve URL Host; returning", { host });
+    onTimeout(host);
+  });
+  const address = await Promise.race([timedOut, resolveWithRetries(deadlineMs, host, resolver)]);
+  timer.cancel();
+  return address;
+}
+
+async function resolveWithRetries(deadlineMs: number, host: string, resolver: ResolverDependencies): Promise<string> {
+  const { resolveHost, clock, logger } = resolver;
+  for (;;) {
+    try {
+      const address = await resolveHost(host);
+      logger.info("resolved URL Host", { host, "resolved-addr": address });
+      return address;
+    } catch (error) {
+      if (clock.monotonicMs() >= deadlineMs) return host;
+      logger.warn("failed to resolve URL Host", { host, "retry-interval": "1s", error: (error as Error).message });
+      await pause(clock, RETRY_EVERY_MS);
+    }
+  }
+}

@@ -1,0 +1,151 @@
+import { ExplainedError } from "../base/explained-error.ts";
+import { dirname, join } from "node:path";
+import type { Index } from "../base/ids.ts";
+import type { Disk } from "../ports/disk.ts";
+import { writeDurableFile } from "./durable-file.ts";
+import { makeDurableFolder } from "./durable-folder.ts";
+import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "./safeguards/etcd-guard.ts";
+
+/** What we write; a higher number in a data dir means that a newer release wrote it. */
+const FORMAT_VERSION = 1;
+
+const STORE_FOLDER = /^store-([0-9a-f]{16})$/;
+
+/** Where everything of one member lies. */
+export interface DataFolder {
+  readonly root: string;
+  readonly member: string;
+  readonly wal: string;
+  /** Snapshots on their way in and out. */
+  readonly snapshots: string;
+}
+
+/** The paths below a data dir; the WAL may be elsewhere. */
+export function dataFolder(root: string, walFolder: string | undefined): DataFolder {
+  const member = join(root, "member");
+  return { root, member, wal: walFolder || join(member, "wal"), snapshots: join(member, "snap") };
+}
+
+/** What a restore builds, until it is whole and becomes the member's folder. */
+export function restoringFolder(root: string): string {
+  return join(root, "member.restoring");
+}
+
+/** The folder of a store that began at an index: 0, or where a snapshot was taken. */
+export function storeFolder(folder: DataFolder, index: Index): string {
+  return join(folder.member, `store-${index.toString(16).padStart(16, "0")}`);
+}
+
+/** The index in a store's name. */
+export function parseStoreIndex(name: string): Index {
+  return Number.parseInt(STORE_FOLDER.exec(name)?.[1] ?? "0", 16);
+}
+
+/** The newest store there is. A snapshot's store is complete when it has its name, so the newest one counts. */
+export async function newestStoreFolder(disk: Disk, folder: DataFolder): Promise<string | undefined> {
+  if (!(await disk.exists(folder.member))) return undefined;
+  const names = (await disk.list(folder.member)).filter((name) => STORE_FOLDER.test(name));
+  const newest = names.at(-1);
+  return newest === undefined ? undefined : join(folder.member, newest);
+}
+
+/** What the last process renamed and did not come to sync is here now, but a power cut would still take it back. */
+export async function syncDirectoryEntries(disk: Disk, folder: DataFolder): Promise<void> {
+  for (const path of [folder.wal, dirname(folder.wal), folder.member]) await disk.syncFolder(path);
+}
+
+/** Removes stores that a newer one has replaced, and what a crash has left half made. */
+export async function removeLeftovers(disk: Disk, folder: DataFolder, keep: string): Promise<void> {
+  for (const name of await disk.list(folder.member)) {
+    const path = join(folder.member, name);
+    if (name.startsWith("store-") && path !== keep) await disk.remove(path);
+  }
+  for (const name of await disk.list(folder.snapshots)) {
+    // What else is there is somebody's: it may be the log, by --wal-dir.
+    if (name.startsWith("store-") || name.endsWith(".snap.db") || name.endsWith(".backlog"))
+      await disk.remove(join(folder.snapshots, name));
+  }
+}
+
+/** A data dir that is not ours or is newer than we are; its message says what to do. */
+export class DataFolderError extends ExplainedError {
+  override readonly name = "DataFolderError";
+}
+
+/** Whether an existing data dir is ours to use; throws a DataFolderError if not, and changes nothing. */
+export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
+  if (await isPrepared(disk, folder)) {
+    await checkFormat(disk, folder);
+    if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(openedByEtcdMessage(folder));
+    return;
+  }
+  if (folder.member !== restoringFolder(folder.root) && (await disk.exists(restoringFolder(folder.root)))) {
+    throw new DataFolderError(
+      `data directory ${folder.root}: a restore into it did not finish. Run "etcdutl snapshot restore" ` +
+        "again, or empty the directory to start without the snapshot",
+    );
+  }
+  if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(writtenByEtcdMessage(folder));
+}
+
+function writtenByEtcdMessage(folder: DataFolder): string {
+  return (
+    `data directory ${folder.root} was written by etcd, not by Kvorum. To replace one member of a running ` +
+    'cluster, remove that member and add it again with an empty data directory ("etcdctl member remove", ' +
+    '"etcdctl member add"). To move a whole cluster, run "etcdctl snapshot save FILE" against it and then ' +
+    '"etcdutl snapshot restore FILE --data-dir NEW". If etcd is not running, use "etcdutl snapshot restore ' +
+    `${etcdDatabasePath(folder)} --skip-hash-check --data-dir NEW", which needs a cleanly stopped etcd. ` +
+    "Either restore creates a new cluster"
+  );
+}
+
+function openedByEtcdMessage(folder: DataFolder): string {
+  const database = etcdDatabasePath(folder);
+  return (
+    `data directory ${folder.root} is Kvorum's, but etcd has written to it: ${database} is etcd's ` +
+    "database, and the WAL may hold writes that etcd applied to an empty store. If other members are " +
+    'healthy, remove this member and add it again with an empty data directory. Otherwise "etcdutl snapshot ' +
+    `restore ${folder.root} --data-dir NEW" creates a new cluster from Kvorum's store, without etcd's ` +
+    `writes. If etcd never served from this data directory, move ${database} away and start again`
+  );
+}
+
+/** Makes the folders of a fresh member or checks that an existing one is ours to use. */
+export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
+  await checkDataFolder(disk, folder);
+  if (await isPrepared(disk, folder)) await disk.makeFolder(folder.snapshots);
+  else {
+    // Before there is anything worth keeping in them.
+    for (const path of [folder.root, folder.member, dirname(folder.wal), folder.snapshots]) {
+      await makeDurableFolder(disk, path);
+    }
+    await writeDurableFile(disk, formatFile(folder), `${String(FORMAT_VERSION)}\n`);
+  }
+  // After the format file: without that file, older releases take the guard for etcd's database.
+  await ensureEtcdGuard(disk, folder);
+}
+
+/** Whether a member of ours has ever begun to use the data dir. */
+export function isPrepared(disk: Disk, folder: DataFolder): Promise<boolean> {
+  return disk.exists(formatFile(folder));
+}
+
+function formatFile(folder: DataFolder): string {
+  return join(folder.member, "format");
+}
+
+/** Throws a DataFolderError if a newer release wrote the data dir. The format file must exist. */
+export async function checkFormat(disk: Disk, folder: DataFolder): Promise<void> {
+  const path = formatFile(folder);
+  const file = await disk.open(path, "read");
+  const text = Buffer.from(await file.read(0, 32)).toString("latin1");
+  await file.close();
+  const version = Number.parseInt(text, 10);
+  if (version <= FORMAT_VERSION) return;
+  throw new DataFolderError(
+    Number.isNaN(version)
+      ? `data directory ${folder.root}: ${path} does not contain a format version`
+      : `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
+          `release supports format ${String(FORMAT_VERSION)}: start the newer release again`,
+  );
+}

@@ -1,0 +1,140 @@
+import { hexId, type Index, type NodeId } from "../base/ids.ts";
+import { parseMemberContext, type MemberContext } from "../cluster/member-json.ts";
+import { ConfChangeType, EntryType, type ConfChangeV2, type ConfState, type Entry } from "../proto/raft-message.ts";
+import type { Logger } from "../ports/logger.ts";
+import type { PeerAddress } from "../ports/network.ts";
+import {
+  asConfChangeV2,
+  confChangeOfEntry,
+  entryOfConfChange,
+  isLeaveJoint,
+  jointTransitionOf,
+  leaveJointChange,
+} from "../raft/conf-change.ts";
+import type { EntryId } from "../raft/log.ts";
+import type { Wal } from "../wal/wal.ts";
+import { BootstrapError } from "./bootstrap/bootstrap.ts";
+import type { RecoveredLog } from "../ports/log.ts";
+
+export interface ForceOptions {
+  readonly selfId: NodeId;
+  readonly wal: Pick<Wal, "append">;
+  readonly log: RecoveredLog;
+  readonly logger: Logger;
+  /** The members as the store has them. */
+  readonly members: readonly PeerAddress[];
+  /** Called before anything is written, with the members that would be removed and the last entry that is kept; rejects if that is wrong. */
+  readonly check: (others: readonly PeerAddress[], lastKeptEntry: EntryId) => Promise<void>;
+}
+
+/**
+ * Makes a cluster of one out of a member's log (--force-new-cluster): the removal of all other members is appended as
+ * committed. The changes go the way of any other once the member runs.
+ * Rejects with a BootstrapError if the member has no vote.
+ */
+export async function forceNewCluster(options: ForceOptions): Promise<RecoveredLog> {
+  const { selfId, wal, log, logger } = options;
+  const commit = lastKeptIndex(log);
+  const committed = log.entries.filter(({ index }) => index <= commit);
+  const members = membersAfter(
+    log.confState,
+    options.members,
+    committed.filter(({ index }) => index > log.appliedIndex),
+  );
+  if (!members.voters.has(selfId)) throw new BootstrapError(notVoterMessage(selfId));
+  const others = [...members.ids].filter((id) => id !== selfId);
+  const changes: readonly Entry[] = [
+    ...(members.isJoint ? [entryOfConfChange(leaveJointChange)] : []),
+    ...others.map((nodeId) =>
+      entryOfConfChange({ id: 0n, type: ConfChangeType.RemoveNode, nodeId, context: undefined }),
+    ),
+  ];
+  if (changes.length === 0) return log;
+  await options.check(
+    [...members.addresses.values()].filter(({ id }) => id !== selfId),
+    { index: commit, term: (committed.at(-1) ?? log.snapshot)?.term ?? 0 },
+  );
+  const { term } = log.hardState;
+  const entries = changes.map((entry, position) => ({ ...entry, term, index: commit + 1 + position }));
+  const hardState = { ...log.hardState, commit: commit + entries.length };
+  await wal.append({ entries, hardState, sync: true });
+  logger.warn("forcing a new cluster with this member as its only member", {
+    "local-member-id": hexId(selfId),
+    "commit-index": hardState.commit,
+    "removed-member-ids": others.map(hexId),
+    "discarded-entries": log.entries.length - committed.length,
+  });
+  return { ...log, entries: [...committed, ...entries], hardState };
+}
+
+/**
+ * Entries beyond the known commit index stay, although etcd drops them: the leader may have acknowledged them before it could
+ * tell this member. Only a change of members that may not be committed goes, with all that follows it.
+ */
+function lastKeptIndex({ hardState, appliedIndex, entries }: RecoveredLog): Index {
+  const commit = Math.max(hardState.commit, appliedIndex);
+  const change = entries.find(({ index, type }) => index > commit && type !== EntryType.Normal);
+  return change ? change.index - 1 : Math.max(commit, entries.at(-1)?.index ?? 0);
+}
+
+interface EffectiveMembers {
+  /** Of the members that no entry has removed. */
+  readonly addresses: ReadonlyMap<NodeId, PeerAddress>;
+  /** Everybody that may take part; a removal of somebody who does not is passed over when it is applied. */
+  readonly ids: ReadonlySet<NodeId>;
+  readonly voters: ReadonlySet<NodeId>;
+  readonly isJoint: boolean;
+}
+
+function membersAfter(
+  confState: ConfState | undefined,
+  stored: readonly PeerAddress[],
+  pending: readonly Entry[],
+): EffectiveMembers {
+  const { voters = [], votersOutgoing = [], learners = [], learnersNext = [] } = confState ?? {};
+  const ids = new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext]);
+  const voting = new Set(voters);
+  const addresses = new Map(stored.map((member) => [member.id, member]));
+  let isJoint = votersOutgoing.length > 0;
+  for (const entry of pending) {
+    const decoded = confChangeOfEntry(entry);
+    if (decoded === undefined) continue;
+    const change = asConfChangeV2(decoded);
+    if (hasNoEffect(change, voting)) continue;
+    if (isLeaveJoint(change)) isJoint = false;
+    else if (jointTransitionOf(change) !== "none") isJoint = true;
+    const { member } = parseChangeContext(change);
+    if (member.peerUrls.length > 0) addresses.set(member.id, member);
+    for (const { type, nodeId } of change.changes) {
+      if (type === ConfChangeType.RemoveNode) addresses.delete(nodeId);
+      ids.add(nodeId);
+      if (type === ConfChangeType.AddNode) voting.add(nodeId);
+      else if (type !== ConfChangeType.UpdateNode) voting.delete(nodeId);
+    }
+  }
+  ids.delete(0n);
+  return { addresses, ids, voters: voting, isJoint };
+}
+
+/** Whether it will be refused when it is applied (`cluster/conf-change-plan`), as far as that is about who votes. */
+function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean {
+  const { changes } = change;
+  const { among } = parseChangeContext(change);
+  if (among && (among.length !== voters.size || !among.every((id) => voters.has(id)))) return true;
+  const isRemoved = (id: NodeId): boolean =>
+    changes.some(({ type, nodeId }) => type === ConfChangeType.RemoveNode && nodeId === id);
+  const isRemovalOnly = changes.length > 0 && changes.every(({ type }) => type === ConfChangeType.RemoveNode);
+  return isRemovalOnly && voters.size > 0 && [...voters].every(isRemoved);
+}
+
+function parseChangeContext({ context }: ConfChangeV2): MemberContext {
+  return parseMemberContext(context && context.length > 0 ? new TextDecoder().decode(context) : "{}");
+}
+
+function notVoterMessage(selfId: NodeId): string {
+  return (
+    `--force-new-cluster: member ${hexId(selfId)} is not a voter (it is a learner or was removed). Use the ` +
+    "flag on a voting member, restore a snapshot, or restore from this member's store (\"etcdutl snapshot " +
+    'restore DATA-DIR --data-dir NEW")'
+  );
+}

@@ -1,0 +1,171 @@
+import { hexId, type ClusterId, type NodeId } from "../../base/ids.ts";
+import type { InitialMember } from "../bootstrap/bootstrap.ts";
+
+/**
+ * What a permit allows: to found a cluster, to join one as a learner that was added, to found one from restored data, to go
+ * on as the member that another EtcdCluster of that name has left.
+ */
+export type PermitMode = "New" | "Join" | "Restore" | "Adopt";
+
+/**
+ * The operator's leave to start a member on a volume that holds none yet, for one pod and one time.
+ * Its JSON is what the operator signs and what the volume's owner file keeps.
+ */
+export type Permit = BasePermit<"New"> | BasePermit<"Restore"> | JoinPermit | AdoptPermit;
+
+/** A permit that says which member of which cluster this is to be. */
+export interface JoinPermit extends BasePermit<"Join"> {
+  readonly memberId: NodeId;
+  readonly etcdClusterId: ClusterId;
+}
+
+/** A permit that makes the volume and its member those of this EtcdCluster. */
+export interface AdoptPermit extends BasePermit<"Adopt"> {
+  readonly memberId: NodeId;
+  readonly etcdClusterId: ClusterId;
+  /** The EtcdCluster that the volume has belonged to until now. */
+  readonly formerClusterUid: string;
+}
+
+interface BasePermit<Mode extends PermitMode> {
+  readonly mode: Mode;
+  readonly clusterUid: string;
+  readonly podName: string;
+  readonly podUid: string;
+  readonly initialCluster: readonly InitialMember[];
+  readonly token: string;
+  /** RFC 3339; tells two permits apart that say the same. */
+  readonly issuedAt: string;
+}
+
+/** A permit as it travels: both fields in base64, the signature over the bytes of the payload. */
+export interface SignedPermit {
+  readonly payload: Uint8Array;
+  readonly signature: Uint8Array;
+}
+
+/** Reads the envelope; throws a SyntaxError that says what is wrong with it. */
+export function parseSignedPermit(text: string): SignedPermit {
+  const envelope = requireObject(parseJson(text, "the body"), "the body");
+  return {
+    payload: Buffer.from(requireString(envelope, "payload"), "base64"),
+    signature: Buffer.from(requireString(envelope, "signature"), "base64"),
+  };
+}
+
+/** Reads the payload; throws a SyntaxError that says what is wrong with it. */
+export function parsePermit(text: string): Permit {
+  return permitFromJson(parseJson(text, "the permit"));
+}
+
+/** The permit that a JSON value holds; throws a SyntaxError that says what is wrong with it. */
+export function permitFromJson(value: unknown): Permit {
+  const permit = requireObject(value, "the permit");
+  const common = {
+    clusterUid: requireString(permit, "clusterUid"),
+    podName: requireString(permit, "podName"),
+    podUid: requireString(permit, "podUid"),
+    initialCluster: initialMembers(permit["initialCluster"]),
+    token: requireString(permit, "token"),
+    issuedAt: requireTimestamp(permit, "issuedAt"),
+  };
+  const mode = permit["mode"];
+  switch (mode) {
+    case "New":
+    case "Restore":
+      return { ...common, mode };
+    case "Join":
+      return {
+        ...common,
+        mode,
+        memberId: parseHexId(permit, "memberId"),
+        etcdClusterId: parseHexId(permit, "etcdClusterId"),
+      };
+    case "Adopt":
+      return {
+        ...common,
+        mode,
+        memberId: parseHexId(permit, "memberId"),
+        etcdClusterId: parseHexId(permit, "etcdClusterId"),
+        formerClusterUid: requireString(permit, "formerClusterUid"),
+      };
+    default:
+      throw new SyntaxError(`the permit's mode is ${JSON.stringify(mode)}: it must be New, Join, Restore or Adopt`);
+  }
+}
+
+/** The inverse of `permitFrom`, fields in a fixed order. */
+export function permitJson(permit: Permit): Readonly<Record<string, unknown>> {
+  const { clusterUid, podName, podUid, mode, initialCluster, token, issuedAt } = permit;
+  return {
+    clusterUid,
+    podName,
+    podUid,
+    mode,
+    ...("memberId" in permit && { memberId: hexId(permit.memberId), etcdClusterId: hexId(permit.etcdClusterId) }),
+    ...(permit.mode === "Adopt" && { formerClusterUid: permit.formerClusterUid }),
+    initialCluster: initialCluster.map(({ name, peerUrls }) => ({ name, peerUrls: [...peerUrls] })),
+    token,
+    issuedAt,
+  };
+}
+
+/** Whether two permits are one and the same. */
+export function isSamePermit(a: Permit, b: Permit): boolean {
+  return JSON.stringify(permitJson(a)) === JSON.stringify(permitJson(b));
+}
+
+/** A 64-bit id in a field of a JSON object: lower-case hex without 0x, as everywhere outside gRPC. */
+export function parseHexId(fields: Readonly<Record<string, unknown>>, field: string): bigint {
+  const text = fields[field];
+  if (typeof text === "string" && /^[0-9a-f]{1,16}$/.test(text) && !/^0+$/.test(text)) return BigInt(`0x${text}`);
+  throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a 64-bit ID in lower-case hex`);
+}
+
+function initialMembers(value: unknown): readonly InitialMember[] {
+  if (!Array.isArray(value) || value.length === 0) {
+    throw new SyntaxError("initialCluster must be a list of members with name and peerUrls");
+  }
+  return value.map((entry: unknown) => {
+    const { name, peerUrls } = requireObject(entry, "a member of initialCluster");
+    if (
+      typeof name !== "string" ||
+      !Array.isArray(peerUrls) ||
+      peerUrls.length === 0 ||
+      !peerUrls.every(isNonEmptyString)
+    ) {
+      throw new SyntaxError("a member of initialCluster must have a name and a list of peerUrls");
+    }
+    return { name, peerUrls };
+  });
+}
+
+function isNonEmptyString(value: unknown): value is string {
+  return typeof value === "string" && value !== "";
+}
+
+function requireTimestamp(fields: Readonly<Record<string, unknown>>, field: string): string {
+  const text = requireString(fields, field);
+  if (Number.isNaN(Date.parse(text)))
+    throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a timestamp`);
+  return text;
+}
+
+function requireString(fields: Readonly<Record<string, unknown>>, field: string): string {
+  const text = fields[field];
+  if (isNonEmptyString(text)) return text;
+  throw new SyntaxError(`${field} is missing or is not a string`);
+}
+
+function requireObject(value: unknown, description: string): Readonly<Record<string, unknown>> {
+  if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
+  throw new SyntaxError(`${description} is not a JSON object`);
+}
+
+function parseJson(text: string, description: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new SyntaxError(`${description} is not JSON`);
+  }
+}

@@ -1,0 +1,64 @@
+import { join } from "node:path";
+import type { Disk } from "../../ports/disk.ts";
+import { walExists } from "../../wal/wal.ts";
+import { dataFolder, restoringFolder, type DataFolder } from "../data-folder.ts";
+import { readSmallFile, writeDurableFile } from "../durable-file.ts";
+import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "./owner-file.ts";
+import { newDataFolder } from "../restore/replacement.ts";
+import { parseRestoredMarker, type RestoredMarker } from "../restore/restored-marker.ts";
+import type { VolumeContents, VolumeFile } from "./volume-verdict.ts";
+
+/** The two files of a volume beside the member's folder. */
+const OWNER_FILE = "owner.json";
+const RESTORED_FILE = "restored.json";
+
+/** Looks at a volume; changes nothing. */
+export async function readVolume(disk: Disk, folder: DataFolder): Promise<VolumeContents> {
+  const prepared = await readPrepared(disk, folder);
+  return {
+    owner: await readFile(disk, join(folder.root, OWNER_FILE), parseOwnerFile),
+    restored: await readFile(disk, join(folder.root, RESTORED_FILE), parseRestoredMarker),
+    data: await detectData(disk, folder),
+    ...(prepared && { prepared }),
+  };
+}
+
+/** What a restore in place has made beside the data; undefined as long as it is not complete. */
+async function readPrepared(disk: Disk, { root }: DataFolder): Promise<RestoredMarker | undefined> {
+  const fresh = dataFolder(newDataFolder(root), undefined);
+  const marker = await readFile(disk, join(fresh.root, RESTORED_FILE), parseRestoredMarker);
+  return marker.kind === "present" && (await detectData(disk, fresh)) === "whole" ? marker.content : undefined;
+}
+
+/** Puts the owner file in place as a whole: after a crash it is the old one or the new one, and the new one stays. */
+export async function writeOwnerFile(disk: Disk, folder: DataFolder, owner: OwnerFile): Promise<void> {
+  await writeDurableFile(disk, join(folder.root, OWNER_FILE), formatOwnerFile(owner));
+}
+
+/**
+ * Removes what a start that nobody has heard of has left, or a restore that is not wanted any more. For volumes whose
+ * owner file says "granted" only.
+ */
+export async function discardData(disk: Disk, folder: DataFolder): Promise<void> {
+  await disk.remove(join(folder.root, RESTORED_FILE));
+  await disk.remove(folder.member);
+  await disk.remove(restoringFolder(folder.root));
+  await disk.syncFolder(folder.root);
+}
+
+async function readFile<T>(disk: Disk, path: string, parse: (text: string) => T): Promise<VolumeFile<T>> {
+  const text = await readSmallFile(disk, path);
+  if (text === undefined) return { kind: "absent" };
+  try {
+    return { kind: "present", content: parse(text) };
+  } catch (error) {
+    if (error instanceof SyntaxError) return { kind: "unreadable", reason: error.message };
+    throw error;
+  }
+}
+
+async function detectData(disk: Disk, folder: DataFolder): Promise<VolumeContents["data"]> {
+  if (await walExists(disk, folder.wal)) return "whole";
+  if (!(await disk.exists(folder.member))) return "none";
+  return (await disk.list(folder.member)).length > 0 ? "partial" : "none";
+}

@@ -1,0 +1,224 @@
+import { must } from "../base/assert.ts";
+import { hexId } from "../base/ids.ts";
+import type { RecoveredState } from "../apply/state-loader.ts";
+import { StateMachine } from "../apply/state-machine.ts";
+import { DAMAGE_ADVICE } from "../ports/disk-error.ts";
+import type { Disk } from "../ports/disk.ts";
+import type { Logger } from "../ports/logger.ts";
+import type { SnapshotMetadata } from "../proto/raft-message.ts";
+import { WireError } from "../proto/wire-error.ts";
+import type { WalSnapshot } from "../wal/record.ts";
+import { WalError } from "../wal/wal-error.ts";
+import { Wal, walExists } from "../wal/wal.ts";
+import {
+  checkDataFolder,
+  DataFolderError,
+  prepareDataFolder,
+  removeLeftovers,
+  storeFolder,
+  syncDirectoryEntries,
+  type DataFolder,
+} from "./data-folder.ts";
+import { inspectData } from "./safeguards/inspect-data.ts";
+import {
+  checkLogPositions,
+  type DataVerdict,
+  type FoundLog,
+  type FoundStore,
+  type PositionVerdict,
+} from "./safeguards/data-verdict.ts";
+import { makeDurableFolder } from "./durable-folder.ts";
+import { firstStart, EMPTY_CONF_STATE, makeStore } from "./bootstrap/first-start.ts";
+import { checkForceNewCluster, recordForceNewCluster } from "./safeguards/force-guard.ts";
+import { forceNewCluster } from "./force-new-cluster.ts";
+import { loadStore } from "./store/load-store.ts";
+import {
+  newLogIdentity,
+  readLogIdentity,
+  writeLogIdentity,
+  writeStoreIdentity,
+  type LogIdentity,
+} from "./safeguards/identity-marker.ts";
+import type { RecoveredLog } from "../ports/log.ts";
+import type { Recovered, RecoveredMember, RecoverOptions } from "./recovered.ts";
+import { RemovalMarker } from "./safeguards/removal-marker.ts";
+import type { Replica } from "./replica.ts";
+import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
+
+/** Takes up a member where its data dir left it, or begins a new one. Nothing is changed where log and store do not fit. */
+export async function recover(options: RecoverOptions): Promise<Recovered> {
+  const { disk, folder, lock: acquireLock } = options;
+  if (!(await disk.exists(folder.root))) {
+    // Its volume may be missing: then the log that is elsewhere has lost its store.
+    await inspectData(disk, folder);
+    await makeDurableFolder(disk, folder.root);
+  }
+  const locks = [await acquireLock(folder.root)];
+  const release = async (): Promise<void> => {
+    for (const lock of locks.toReversed()) await lock.release();
+  };
+  try {
+    await checkDataFolder(disk, folder);
+    if (!(await walExists(disk, folder.wal)) || !(await readLogIdentity(disk, folder.wal))) {
+      // Nothing is made where a log is only missing, or somebody else's.
+      await inspectData(disk, folder);
+      await makeDurableFolder(disk, folder.wal);
+    }
+    // A log has a lock of its own: two data dirs may name the same --wal-dir, or one may be a copy of the other.
+    if (folder.wal !== folder.root) locks.push(await acquireLock(folder.wal));
+    const found = await inspectData(disk, folder);
+    await prepareDataFolder(disk, folder);
+    const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
+    const resumed = found.kind === "resume" ? await restart(options, found) : undefined;
+    const member = resumed ?? (await firstStart(options));
+    // Another member, or a person's decision.
+    if (member.isFresh || options.forcesNewCluster) await removalMarker.clear();
+    await recordForceNewCluster(options);
+    return { ...member, removalMarker, lock: { release } };
+  } catch (error) {
+    await release();
+    // What log or store hold cannot be read.
+    if (!(error instanceof WalError || error instanceof WireError)) throw error;
+    throw new DataFolderError(`data directory ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, { cause: error });
+  }
+}
+
+/** Undefined if the member's first start ended before its log held anything: it begins again. */
+async function restart(options: RecoverOptions, found: Resumable): Promise<RecoveredMember | undefined> {
+  const { disk, folder } = options;
+  const { selfId, clusterId, hasBegun } = found.log.contents;
+  await syncDirectoryEntries(disk, folder);
+  const logIdentity = found.log.identity ?? newLogIdentity(found.log.contents, options.random);
+  const storeInfo = found.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
+  const store = found.store
+    ? await options.openStore(storeInfo.folder)
+    : await makeStore(options, storeInfo.folder, logIdentity);
+  try {
+    const machine = new StateMachine({ ...options.machine, memberId: selfId });
+    const state = await loadStore(store, machine);
+    if (!hasBegun && state.index === 0) {
+      await store.close();
+      return undefined;
+    }
+    checkState(machine, folder);
+    warnOfUnreadableNames(machine, options.logger);
+    const position = checkLogPositions(found.log, storeInfo, state);
+    if (position.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${position.reason}`);
+    if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
+    const opened = await openLog(options, found.log, position, state);
+    const log = options.forcesNewCluster
+      ? await forceNewCluster({
+          ...opened,
+          selfId,
+          logger: options.logger,
+          members: machine.membership.members,
+          check: (others, lastKeptEntry) => checkForceNewCluster({ clusterId, others, lastKeptEntry }, options),
+        })
+      : opened.log;
+    await removeLeftovers(disk, folder, storeInfo.folder);
+    await updateMarkerFiles(disk, folder, logIdentity, { log: found.log, store: storeInfo });
+    const confState = state.confState ?? EMPTY_CONF_STATE;
+    const replica: Replica = { machine, store, storeFolder: storeInfo.folder, confState };
+    return { selfId, clusterId, logIdentity, replica, wal: opened.wal, log, peers: [], isFresh: false };
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
+}
+
+type Resumable = Extract<DataVerdict, { kind: "resume" }>;
+
+function checkState({ storageVersion, failedEntries }: StateMachine, folder: DataFolder): void {
+  if (failedEntries.divergedAt !== undefined) {
+    throw new DataFolderError(
+      `data directory ${folder.root}: this member applied entry ${String(failedEntries.divergedAt)}, which ` +
+        "the other members failed to apply, so its data has diverged. Remove the member from the cluster and add " +
+        "it again with an empty data directory",
+    );
+  }
+  const { refusal } = storageVersion;
+  if (refusal === undefined) return;
+  throw new DataFolderError(
+    `data directory ${folder.root}: its store cannot be used: ${refusal}. Start the release that wrote ` +
+      'it, with the same --compatibility, and use "etcdctl downgrade" to downgrade. If "etcdutl migrate" ' +
+      "changed the store, use it to migrate back to 3.6",
+  );
+}
+
+/** In the words of etcd 3.7: the log begins at its marker, and raft with the members that the store remembers. */
+function logRestartSnapshot(logger: Logger, { index, term }: WalSnapshot, state: RecoveredState): void {
+  const { voters, learners } = state.confState ?? EMPTY_CONF_STATE;
+  logger.info("constructed a snapshot from WAL record", { "snapshot-index": index });
+  logger.info("Constructed a new raft snapshot from v3 state", {
+    index,
+    term,
+    confState: [...voters.map((id) => `voters:${String(id)}`), ...learners.map((id) => `learners:${String(id)}`)].join(
+      " ",
+    ),
+  });
+}
+
+async function openLog(
+  { disk, folder, walSegmentBytes: segmentBytes, logger }: RecoverOptions,
+  { contents: { selfId, clusterId } }: FoundLog,
+  { kind, marker }: Exclude<PositionVerdict, { kind: "refuse" }>,
+  state: RecoveredState,
+): Promise<{ readonly wal: Wal; readonly log: RecoveredLog }> {
+  const from = { index: marker.index, term: marker.term };
+  const { wal, hardState, entries } = await Wal.open(disk, folder.wal, { from, segmentBytes });
+  logger.info("restarting local member", {
+    "local-member-id": hexId(selfId),
+    "cluster-id": hexId(clusterId),
+    "commit-index": hardState.commit,
+    "applied-index": state.index,
+    entries: entries.length,
+  });
+  const log =
+    kind === "installed"
+      ? await finishInstall(wal, hardState, state)
+      : {
+          snapshot: marker.index > 0 ? snapshotMetadata(marker) : undefined,
+          entries,
+          hardState,
+          appliedIndex: state.index,
+          confState: state.confState,
+        };
+  return { wal, log };
+}
+
+/** Log and store of an earlier release get their marks, now that they fit; a store learns where its log has moved to. */
+async function updateMarkerFiles(
+  disk: Disk,
+  folder: DataFolder,
+  logIdentity: LogIdentity,
+  { log, store }: { readonly log: FoundLog; readonly store: FoundStore },
+): Promise<void> {
+  if (!log.identity) await writeLogIdentity(disk, folder.wal, logIdentity);
+  if (store.identity?.walFolder === folder.wal) return;
+  await writeStoreIdentity(disk, store.folder, {
+    ...logIdentity,
+    bornAt: store.identity?.bornAt ?? 0,
+    walFolder: folder.wal,
+  });
+}
+
+/**
+ * A snapshot's store was put in place and the crash came before the WAL knew of it: say it now. All that the WAL
+ * holds is older than that store, or was never committed.
+ */
+async function finishInstall(
+  wal: Wal,
+  hardState: RecoveredLog["hardState"],
+  state: RecoveredState,
+): Promise<RecoveredLog> {
+  const confState = must(state.confState, "a store that came as a snapshot knows its configuration");
+  const snapshot = { index: state.index, term: state.term, confState };
+  const term = Math.max(hardState.term, state.term);
+  const caughtUp = { term, vote: term === hardState.term ? hardState.vote : 0n, commit: state.index };
+  await wal.append({ entries: [], hardState: caughtUp, snapshot, sync: true });
+  return { snapshot, entries: [], hardState: caughtUp, appliedIndex: state.index, confState };
+}
+
+function snapshotMetadata({ index, term, confState }: WalSnapshot): SnapshotMetadata {
+  return { index, term, confState: must(confState, "a marker says the configuration at its index") };
+}

@@ -1,0 +1,160 @@
+import { join } from "node:path";
+import { must } from "../../base/assert.ts";
+import type { ClusterId, NodeId } from "../../base/ids.ts";
+import { messageOf } from "../../base/message-of.ts";
+import type { RecoveredState } from "../../apply/state-loader.ts";
+import { StateMachine } from "../../apply/state-machine.ts";
+import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
+import { rowKey } from "../../backend/revision.ts";
+import type { Store, StoreScan } from "../../backend/store.ts";
+import { runToCompletion } from "../../base/slices.ts";
+import type { Disk } from "../../ports/disk.ts";
+import { decodeEntryRequest } from "../../proto/nested-requests.ts";
+import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { databaseChunks, layOutDatabase, type RowSlices } from "../../snapshot/database-stream.ts";
+import { replaySegments } from "../../wal/replay.ts";
+import { existingSegments, neededSegments, WalCollector } from "../../wal/wal-contents.ts";
+import { checkDataFolder, DataFolderError, newestStoreFolder, type DataFolder } from "../data-folder.ts";
+import { inspectData } from "../safeguards/inspect-data.ts";
+import { checkLogPositions } from "../safeguards/data-verdict.ts";
+import { loadStore } from "../store/load-store.ts";
+import { readStoreIdentity } from "../safeguards/identity-marker.ts";
+
+/** Read and written at a time. */
+const SLICE_BYTES = 256 * 1024;
+
+/** None of it changes which keys an entry writes. */
+const MACHINE_OPTIONS = {
+  memberId: 0n,
+  quotaBytes: 0,
+  maxLearners: 1,
+  minLeaseTtlSeconds: 1,
+  valueCacheBytes: 0,
+  persistLeaseCheckpoints: false,
+} as const;
+
+export interface StoppedMemberOptions {
+  readonly disk: Disk;
+  readonly folder: DataFolder;
+  readonly openStore: (folder: string) => Promise<Store>;
+  /** A folder for a copy of the store, which the caller removes. */
+  readonly scratch: string;
+}
+
+/** All that a member which does not run has taken in. */
+export interface StoppedMemberData {
+  /** Undefined for a store that an early release made. */
+  readonly owner: { readonly selfId: NodeId; readonly clusterId: ClusterId } | undefined;
+  /** Why the log's last writes may be missing. */
+  readonly logTrouble: string | undefined;
+  /** As a bbolt database, in pieces that are valid until the next is asked for. */
+  readonly database: () => AsyncGenerator<Uint8Array>;
+  readonly close: () => Promise<void>;
+}
+
+/**
+ * Reads a data dir without writing to it; undefined if it holds no store. A copy of the store takes the rest of the log, also what is
+ * not known to be committed: the leader may have acknowledged that. Where the log cannot be read, the store counts alone.
+ */
+export async function readStoppedMember(options: StoppedMemberOptions): Promise<StoppedMemberData | undefined> {
+  const { disk, folder, scratch } = options;
+  await checkDataFolder(disk, folder);
+  const path = await newestStoreFolder(disk, folder);
+  if (path === undefined) return undefined;
+  const owner = await readStoreIdentity(disk, path).catch(() => undefined);
+  await copyFiles(disk, path, scratch);
+  const store = await options.openStore(scratch);
+  try {
+    const machine = new StateMachine(MACHINE_OPTIONS);
+    const state = await loadStore(store, machine);
+    const logTrouble = await applyLog(options, { store, machine, state });
+    return { owner, logTrouble, database: () => streamDatabase(store), close: () => store.close() };
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
+}
+
+async function copyFiles(disk: Disk, from: string, to: string): Promise<void> {
+  await disk.remove(to);
+  await disk.makeFolder(to);
+  const buffer = new Uint8Array(SLICE_BYTES);
+  for (const name of await disk.list(from)) {
+    const source = await disk.open(join(from, name), "read");
+    try {
+      const copy = await disk.open(join(to, name), "create");
+      try {
+        const size = await source.size();
+        for (let offset = 0; offset < size; offset += SLICE_BYTES)
+          await copy.write([await source.read(offset, SLICE_BYTES, buffer)], offset);
+      } finally {
+        await copy.close();
+      }
+    } finally {
+      await source.close();
+    }
+  }
+}
+
+interface LoadedStore {
+  readonly store: Store;
+  readonly machine: StateMachine;
+  readonly state: RecoveredState;
+}
+
+/** Says why it did not come to the end, if so. An entry may be the very thing that the member crashes on. */
+async function applyLog(options: StoppedMemberOptions, loaded: LoadedStore): Promise<string | undefined> {
+  const { store, machine, state } = loaded;
+  const flush = async (): Promise<void> => {
+    const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
+    await store.write(runToCompletion(machine.seal(position)), { sync: false });
+    machine.buffer.flushed();
+  };
+  const entries = await entriesAfter(options, state).catch(messageOf);
+  if (typeof entries === "string") return entries;
+  for (const entry of entries) {
+    const failure = await applyEntry(loaded, entry).catch(messageOf);
+    if (failure !== undefined || entry === entries.at(-1) || machine.buffer.bytes >= SLICE_BYTES) await flush();
+    if (failure !== undefined) return `entry ${String(entry.index)} cannot be applied: ${failure}`;
+  }
+  return undefined;
+}
+
+async function entriesAfter({ disk, folder }: StoppedMemberOptions, state: RecoveredState): Promise<readonly Entry[]> {
+  const verdict = await inspectData(disk, folder);
+  if (verdict.kind !== "resume" || !verdict.store) return [];
+  const position = checkLogPositions(verdict.log, verdict.store, state);
+  if (position.kind === "refuse") throw new DataFolderError(position.reason);
+  if (position.kind === "installed") return [];
+  const segments = neededSegments(folder.wal, await existingSegments(disk, folder.wal), position.marker.index);
+  const collector = new WalCollector(position.marker);
+  await replaySegments(disk, folder.wal, segments, collector.visit);
+  return collector.finish(folder.wal).entries.filter(({ index }) => index > state.index);
+}
+
+/** A change of members counts as an empty entry: whoever restores the database names the members anew. */
+async function applyEntry({ store, machine }: LoadedStore, entry: Entry): Promise<undefined> {
+  const { type, data } = entry;
+  const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
+  const applying = machine.apply(entry, request, { nowMs: 0, isWaiting: false });
+  for (let step = applying.next(); !step.done;) {
+    const rows = typeof step.value === "object" ? await store.getMany(step.value.map(rowKey)) : undefined;
+    step = applying.next(rows?.map((row) => must(row, "a record that the index names is in the store")));
+  }
+  return undefined;
+}
+
+async function* streamDatabase(store: Store): AsyncGenerator<Uint8Array> {
+  const scan = store.scan(ALL_BUCKETS);
+  try {
+    yield* databaseChunks(await layOutDatabase(BUCKETS, scanRows(scan)), BUCKETS, scanRows(scan));
+  } finally {
+    await scan.close();
+  }
+}
+
+async function* scanRows(scan: StoreScan): RowSlices {
+  scan.rewind();
+  for (let rows = await scan.next(SLICE_BYTES); rows.length > 0; rows = await scan.next(SLICE_BYTES))
+    yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));
+}

@@ -1,0 +1,291 @@
+import { basename, dirname, join, resolve } from "node:path";
+import { messageOf } from "../../base/message-of.ts";
+import { equalBytes } from "../../base/bytes.ts";
+import { hexId, type Index, type Term } from "../../base/ids.ts";
+import type { Random } from "../../base/prng.ts";
+import { StateMachine } from "../../apply/state-machine.ts";
+import { ALL_BUCKETS, bucketKey, META, splitBucketKey } from "../../backend/buckets.ts";
+import type { Store, StoreOperation } from "../../backend/store.ts";
+import { memberJson } from "../../cluster/member-json.ts";
+import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
+import type { Disk, DiskFile } from "../../ports/disk.ts";
+import type { ConfState } from "../../proto/raft-message.ts";
+import { BboltReader } from "../../snapshot/bbolt-reader.ts";
+import { hasTrailer, readDatabase, trailerHashes, type SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import { SnapshotError } from "../../snapshot/snapshot-error.ts";
+import { Wal } from "../../wal/wal.ts";
+import { newClusterIdentity, type BootstrapState, type InitialCluster } from "../bootstrap/bootstrap.ts";
+import { prepareDataFolder, restoringFolder, storeFolder, type DataFolder } from "../data-folder.ts";
+import { isMembershipBucket, OriginHasher } from "../safeguards/data-origin.ts";
+import { importDatabase, positionRows } from "../store/import-database.ts";
+import { loadStore } from "../store/load-store.ts";
+import { newLogIdentity, writeLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";
+import { downgradeVersionRow } from "./version-rows.ts";
+import { encodeWalMetadata } from "../wal-survey.ts";
+
+/**
+ * Makes the data dir of a new cluster's member out of a snapshot. Keys, leases, users and alarms stay; the members
+ * are those of the new cluster, whose log begins after the snapshot. All is built under names of its own beside
+ * the final ones, and is checked to load; the rename of the member's folder is the last step. No member begins beside
+ * an unfinished one: it would found an empty cluster where data are expected.
+ */
+
+/** Rows of a store that are read in one go. */
+const READ_BYTES = 1024 * 1024;
+
+/** What a member's data dir is made for. */
+export interface RestoreTarget {
+  readonly disk: Disk;
+  readonly openStore: (folder: string) => Promise<Store>;
+  readonly folder: DataFolder;
+  readonly hasOwnWalFolder: boolean;
+  readonly cluster: InitialCluster;
+  /** 0: none. Otherwise all revisions up to the new one count as compacted. */
+  readonly bumpRevision: number;
+  readonly random: Random;
+}
+
+export interface RestoreOptions extends RestoreTarget {
+  readonly file: string;
+  readonly skipHashCheck: boolean;
+}
+
+/** What it is made of. */
+interface RestoreSource {
+  readonly path: string;
+  /** Rejects if it is not whole. */
+  readonly check: () => Promise<void>;
+  readonly rows: () => AsyncIterable<readonly SnapshotRow[]>;
+}
+
+/** Why a snapshot is not restored, in etcdutl's words; nothing has been written. */
+export class RestoreError extends Error {
+  override readonly name = "RestoreError";
+}
+
+/** Restores a snapshot file; after a failure everything is as it was before. */
+export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
+  const database = await options.disk.open(options.file, "read");
+  try {
+    await restore(options, {
+      path: options.file,
+      check: () => checkFile(database, options.skipHashCheck),
+      rows: () => readDatabase(database),
+    });
+  } finally {
+    await database.close();
+  }
+}
+
+/** Restores what a stopped member's store holds, in the same way: LevelDB has checksums of its own. */
+export async function restoreStore(options: RestoreTarget, store: Store, path: string): Promise<void> {
+  await restore(options, { path, check: async () => {}, rows: () => readStore(store) });
+}
+
+async function restore(options: RestoreTarget, source: RestoreSource): Promise<void> {
+  const { disk, folder } = options;
+  const parents = options.hasOwnWalFolder ? [folder.root, dirname(folder.wal)] : [folder.root];
+  const created: NewFolder[] = [];
+  try {
+    for (const parent of parents) created.push(await makeFolder(disk, parent));
+    await build(options, source);
+    for (const parent of created) await syncUpwards(disk, parent);
+  } catch (error) {
+    for (const { topmost } of created.toReversed()) if (topmost !== undefined) await disk.remove(topmost);
+    throw error;
+  }
+}
+
+async function* readStore(store: Store): AsyncGenerator<readonly SnapshotRow[]> {
+  const scan = store.scan(ALL_BUCKETS);
+  try {
+    for (;;) {
+      const rows = await scan.next(READ_BYTES);
+      if (rows.length === 0) return;
+      yield rows.map(([key, value]) => ({ ...splitBucketKey(key), value }));
+    }
+  } finally {
+    await scan.close();
+  }
+}
+
+/** Refuses places that hold something already; what an interrupted restore has left does not count. */
+export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasOwnWalFolder: boolean): Promise<void> {
+  if (await disk.exists(folder.root)) {
+    const names = await disk.list(folder.root).catch(() => ["unreadable"]);
+    // A start that was refused leaves its lock.
+    const isLeftover = (name: string): boolean =>
+      name === "lock" || name.startsWith(basename(restoringFolder(folder.root)));
+    if (!names.every(isLeftover)) {
+      throw new RestoreError(`data-dir ${JSON.stringify(folder.root)} not empty or could not be read`);
+    }
+  }
+  if (hasOwnWalFolder && (await disk.exists(folder.wal))) {
+    throw new RestoreError(`wal-dir ${JSON.stringify(folder.wal)} exists`);
+  }
+}
+
+/** The file is whole by its own hash, as far as that is wanted, and has the buckets that it needs. */
+async function checkFile(database: DiskFile, skipHashCheck: boolean): Promise<void> {
+  if (!skipHashCheck) {
+    if (!hasTrailer(await database.size())) {
+      throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
+    }
+    const { expected, actual } = await trailerHashes(database);
+    if (!equalBytes(expected, actual)) {
+      throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
+    }
+  }
+  const reader = await BboltReader.open(database);
+  for await (const rows of reader.rows("meta")) if (rows.length > 0) return;
+  throw new SnapshotError("the meta bucket is missing", database.path);
+}
+
+async function build(options: RestoreTarget, source: RestoreSource): Promise<void> {
+  const { disk, folder, hasOwnWalFolder } = options;
+  const member = restoringFolder(folder.root);
+  const lockFolder = `${member}.lock`;
+  const lock = await disk.lock(lockFolder);
+  const wal = hasOwnWalFolder ? `${folder.wal}.restoring` : join(member, "wal");
+  const building: DataFolder = { root: folder.root, member, wal, snapshots: join(member, "snap") };
+  let isWalInPlace = false;
+  try {
+    await disk.remove(member);
+    await disk.remove(wal);
+    await prepareDataFolder(disk, building);
+    await source.check();
+    const identity = newClusterIdentity(options.cluster);
+    const origin = new OriginHasher(options.bumpRevision);
+    const store = storeFolder(building, 0);
+    await makeStore(options, { ...source, rows: () => origin.hashRows(source.rows()) }, store, identity);
+    const logIdentity = newLogIdentity(identity, options.random, origin.origin());
+    await writeStoreIdentity(disk, store, {
+      ...logIdentity,
+      bornAt: identity.entries.length,
+      walFolder: resolve(folder.wal),
+    });
+    await makeWal(disk, wal, identity);
+    await writeLogIdentity(disk, wal, logIdentity);
+    if (hasOwnWalFolder) {
+      await disk.rename(wal, folder.wal);
+      isWalInPlace = true;
+      await disk.syncFolder(dirname(folder.wal));
+    }
+    await disk.syncFolder(member);
+    await disk.rename(member, folder.member);
+    await disk.syncFolder(folder.root);
+  } catch (error) {
+    await disk.remove(member);
+    await disk.remove(wal);
+    if (isWalInPlace) await disk.remove(folder.wal);
+    throw error;
+  } finally {
+    await lock.release();
+    await disk.remove(lockFolder);
+  }
+}
+
+async function makeStore(
+  options: RestoreTarget,
+  source: RestoreSource,
+  path: string,
+  identity: BootstrapState,
+): Promise<void> {
+  const store = await options.openStore(path);
+  try {
+    let lastRevision = 0;
+    await importDatabase(source.rows(), store, {
+      change: downgradeVersionRow,
+      visit: ({ bucket, key }) => {
+        if (bucket === "key") lastRevision = decodeRevision(key)?.main ?? lastRevision;
+        return !isMembershipBucket(bucket);
+      },
+      finish: () => [
+        ...memberRows(identity),
+        ...positionRows(initialPosition(identity)),
+        ...(options.bumpRevision > 0 ? bumpRows(lastRevision + options.bumpRevision) : []),
+      ],
+    });
+    await verifyStoreLoads(store, identity, source.path);
+  } finally {
+    await store.close();
+  }
+}
+
+function initialPosition(identity: BootstrapState): {
+  readonly index: Index;
+  readonly term: Term;
+  readonly confState: ConfState;
+} {
+  return { index: identity.entries.length, term: identity.hardState.term, confState: initialConfState(identity) };
+}
+
+/** What a member does at its start must not fail then: a file whose hash was not checked may hold anything. */
+async function verifyStoreLoads(store: Store, identity: BootstrapState, file: string): Promise<void> {
+  try {
+    const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
+    const machine = new StateMachine({ ...limits, memberId: identity.selfId, persistLeaseCheckpoints: false });
+    await loadStore(store, machine);
+  } catch (error) {
+    const reason = messageOf(error);
+    throw Object.assign(new SnapshotError(`a member cannot start from it: ${reason}`, file), { cause: error });
+  }
+}
+
+/** The log begins with the members; the marker says that all of it, and what came before, is in the store. */
+async function makeWal(disk: Disk, folder: string, identity: BootstrapState): Promise<void> {
+  const { entries, hardState } = identity;
+  const wal = await Wal.create(disk, folder, { metadata: encodeWalMetadata(identity) });
+  try {
+    await wal.append({ entries, hardState, sync: true });
+    await wal.append({ entries: [], snapshot: initialPosition(identity), sync: true });
+  } finally {
+    await wal.close();
+  }
+}
+
+function memberRows({ peers }: BootstrapState): readonly StoreOperation[] {
+  return peers.map((member) => ({
+    key: bucketKey("members", ascii(hexId(member.id))),
+    value: new TextEncoder().encode(memberJson({ ...member, replaces: undefined })),
+  }));
+}
+
+function initialConfState({ peers }: BootstrapState): ConfState {
+  return { voters: peers.map(({ id }) => id), learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+}
+
+/** An empty row makes the revision the last one; a compaction to it, done at the start, makes all before it unreadable. */
+function bumpRows(revision: number): readonly StoreOperation[] {
+  const row = encodeRevision(revision, 0, false);
+  return [
+    { key: bucketKey("key", row), value: new Uint8Array() },
+    { key: bucketKey("meta", META.scheduledCompactRevision), value: row },
+  ];
+}
+
+/** A folder that is there now, and the highest one that had to be made for it. */
+interface NewFolder {
+  readonly path: string;
+  readonly topmost: string | undefined;
+}
+
+async function makeFolder(disk: Disk, path: string): Promise<NewFolder> {
+  let topmost: string | undefined;
+  for (let current = path; !(await disk.exists(current)); current = dirname(current)) topmost = current;
+  await disk.makeFolder(path);
+  return { path, topmost };
+}
+
+/** Makes the names of the folders that were made durable. */
+async function syncUpwards(disk: Disk, { path, topmost }: NewFolder): Promise<void> {
+  if (topmost === undefined) return;
+  for (let current = path; ; current = dirname(current)) {
+    await disk.syncFolder(dirname(current));
+    if (current === topmost) return;
+  }
+}
+
+function ascii(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}

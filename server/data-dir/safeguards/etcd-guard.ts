@@ -1,0 +1,55 @@
+import { join } from "node:path";
+import type { Disk } from "../../ports/disk.ts";
+import { DiskError } from "../../ports/disk-error.ts";
+import { writeDurableFile } from "../durable-file.ts";
+
+/**
+ * Keeps etcd out of a Kvorum data dir. etcd can read our WAL but not our store, so it would create an empty database and serve that.
+ * It opens `member/snap/db` before it opens the WAL, and exits if that path is a directory. A regular file would stop it too, but
+ * backup scripts would copy that file and report success.
+ */
+
+const NOTE = `This is a Kvorum data dir. Its keys are in member/store-*, which etcd cannot read.
+This directory stops etcd from starting here with an empty store. Do not remove it.
+
+It is not a backup. To back up the data, or to move it to etcd, run
+"etcdctl snapshot save FILE" against a running member.
+`;
+
+interface SnapshotFolder {
+  /** `member/snap` of the data dir. */
+  readonly snapshots: string;
+}
+
+/** Where etcd keeps its bbolt database. */
+export function etcdDatabasePath({ snapshots }: SnapshotFolder): string {
+  return join(snapshots, "db");
+}
+
+/** Whether etcd has created its database in the data dir. */
+export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
+  const path = etcdDatabasePath(folder);
+  if (!(await disk.exists(path))) return false;
+  try {
+    await disk.list(path);
+    return false;
+  } catch (error) {
+    if (error instanceof DiskError && error.code === "ENOTDIR") return true;
+    throw error;
+  }
+}
+
+/** Creates the directory if it is missing. The note in it also makes tools that skip empty directories copy it. */
+export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<void> {
+  const path = etcdDatabasePath(folder);
+  const note = join(path, "README");
+  if (await disk.exists(note)) return;
+  try {
+    await disk.makeFolder(path);
+    await disk.syncFolder(folder.snapshots);
+    await writeDurableFile(disk, note, NOTE);
+  } catch (error) {
+    // An older data dir must still open on a full disk. The next start tries again.
+    if (!(error instanceof DiskError && error.isFull)) throw error;
+  }
+}

@@ -1,0 +1,103 @@
+import { join } from "node:path";
+import { hexId, NO_NODE, type ClusterId } from "../../base/ids.ts";
+import type { PeerAddress } from "../../ports/network.ts";
+import type { EntryId } from "../../raft/log.ts";
+import { BootstrapError } from "../bootstrap/bootstrap.ts";
+import { writeDurableFile } from "../durable-file.ts";
+import { readableMembers } from "./readable-members.ts";
+import type { RecoverOptions } from "../recovered.ts";
+
+/** In `DATADIR/member` while the last start had --force-new-cluster. */
+const FORCED_MARKER_FILE = "forced";
+/** How long a member may take to show that it runs. */
+const RESPONSE_TIMEOUT_MS = 2000;
+/** How long the members that run have to elect a leader: this one may have been theirs until a moment ago. */
+const ELECTION_WAIT_MS = 5000;
+
+type ForceGuardDependencies = Pick<
+  RecoverOptions,
+  "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster" | "earlyPeers"
+>;
+
+interface ForcePlan {
+  readonly clusterId: ClusterId;
+  /** The members that would be removed. */
+  readonly others: readonly PeerAddress[];
+  /** The last entry that the new cluster would have. */
+  readonly lastKeptEntry: EntryId;
+}
+
+/**
+ * Rejects with a BootstrapError where --force-new-cluster would begin a second history under one cluster id: the flag was left in
+ * place after it had done its work, or the other members still have a quorum. Also where a member that runs has newer data.
+ */
+export async function checkForceNewCluster(
+  { clusterId, others, lastKeptEntry }: ForcePlan,
+  dependencies: ForceGuardDependencies,
+): Promise<void> {
+  if (others.length === 0) return;
+  const { disk, folder, calls, logger } = dependencies;
+  const markerPath = join(folder.member, FORCED_MARKER_FILE);
+  if (await disk.exists(markerPath)) {
+    throw new BootstrapError(
+      "--force-new-cluster was also set at the last start, and would now remove the members that have joined " +
+        `since: start without it. If those members are permanently lost, delete ${markerPath} and start with the ` +
+        "flag again",
+    );
+  }
+  logger.info("--force-new-cluster: checking that the other members have no quorum");
+  const responses = await Promise.all(
+    [...others, ...(await findUnknownPeers(others, dependencies))].map(async (member) => ({
+      ...member,
+      ...(await calls.members(member.peerUrls, RESPONSE_TIMEOUT_MS).catch(() => undefined)),
+    })),
+  );
+  const running = responses.filter((response) => response.clusterId === clusterId);
+  if (running.length === 0) return;
+  const [serving] = await readableMembers(running, { minCount: 1, timeoutMs: ELECTION_WAIT_MS }, dependencies);
+  if (serving) {
+    throw new BootstrapError(
+      `--force-new-cluster: the cluster still works (${describePeer(serving)} has a quorum): start without the ` +
+        'flag, or stop the other members first. To create a separate cluster from this data, use "etcdutl ' +
+        'snapshot restore DATA-DIR --data-dir NEW"',
+    );
+  }
+  // A former leader's log may be longer, and end in entries that its successor has replaced.
+  const ahead = running.find(
+    ({ applied = 0, appliedTerm = 0 }) => applied > lastKeptEntry.index || appliedTerm > lastKeptEntry.term,
+  );
+  if (!ahead) return;
+  throw new BootstrapError(
+    `--force-new-cluster: ${describePeer(ahead)} has applied entry ${String(ahead.applied)}, which this member ` +
+      `lacks (its log ends at ${String(lastKeptEntry.index)}, in term ${String(lastKeptEntry.term)}): use the flag on that ` +
+      "member instead, or stop that member if its writes may be discarded",
+  );
+}
+
+/** Members that have joined since these data were written are known by their calls. */
+async function findUnknownPeers(
+  known: readonly PeerAddress[],
+  { earlyPeers }: ForceGuardDependencies,
+): Promise<readonly PeerAddress[]> {
+  const urls = (await earlyPeers?.()) ?? [];
+  return urls
+    .filter((url) => !known.some(({ peerUrls }) => peerUrls.includes(url)))
+    .map((url) => ({ id: NO_NODE, peerUrls: [url] }));
+}
+
+function describePeer({ id, peerUrls }: PeerAddress): string {
+  return `${id === NO_NODE ? "the member" : `member ${hexId(id)}`} at ${peerUrls.join(",")}`;
+}
+
+/** Records for the next start whether this one had the flag. */
+export async function recordForceNewCluster({
+  disk,
+  folder,
+  forcesNewCluster = false,
+}: ForceGuardDependencies): Promise<void> {
+  const markerPath = join(folder.member, FORCED_MARKER_FILE);
+  if ((await disk.exists(markerPath)) === forcesNewCluster) return;
+  if (forcesNewCluster) return writeDurableFile(disk, markerPath, "The last start had --force-new-cluster.\n");
+  await disk.remove(markerPath);
+  await disk.syncFolder(folder.member);
+}

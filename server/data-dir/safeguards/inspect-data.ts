@@ -1,0 +1,99 @@
+import { basename, join } from "node:path";
+import type { Disk } from "../../ports/disk.ts";
+import { WireError } from "../../proto/wire-error.ts";
+import { walExists } from "../../wal/wal.ts";
+import { WalError } from "../../wal/wal-error.ts";
+import {
+  checkDataFolder,
+  DataFolderError,
+  parseStoreIndex,
+  isPrepared,
+  newestStoreFolder,
+  type DataFolder,
+} from "../data-folder.ts";
+import {
+  checkDataIdentity,
+  type DataSurvey,
+  type DataVerdict,
+  type FoundLog,
+  type FoundStore,
+} from "./data-verdict.ts";
+import { readLogIdentity, readStoreIdentity, separateWalFolder } from "./identity-marker.ts";
+import { hasLogBegun, surveyWal } from "../wal-survey.ts";
+
+/** What becomes of a data dir; a DataFolderError if what is in it does not fit together. Changes nothing. */
+export async function inspectData(disk: Disk, folder: DataFolder): Promise<Exclude<DataVerdict, { kind: "refuse" }>> {
+  const verdict = checkDataIdentity(await surveyData(disk, folder));
+  if (verdict.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${verdict.reason}`);
+  return verdict;
+}
+
+/** Throws if the data dir or the log is another program's or a newer release's. Call it before anything is created there, even a lock. */
+export async function rejectForeignData(disk: Disk, folder: DataFolder): Promise<void> {
+  await checkDataFolder(disk, folder);
+  if (await isPrepared(disk, folder)) return;
+  await inspectData(disk, folder).catch((error: unknown) => {
+    // `recover` reports a damaged log together with the remedy.
+    if (!(error instanceof WalError || error instanceof WireError)) throw error;
+  });
+}
+
+/**
+ * Whether the log says who the members are, so that nobody needs to be asked. A first start that ended soon has left a log that
+ * does not. Throws like `inspectData` where a log may only be missing.
+ */
+export async function hasStoredMembership(disk: Disk, folder: DataFolder): Promise<boolean> {
+  if (!(await walExists(disk, folder.wal))) {
+    await checkDataFolder(disk, folder);
+    await inspectData(disk, folder);
+    return false;
+  }
+  try {
+    return await hasLogBegun(disk, folder.wal);
+  } catch (error) {
+    // Where there is damage there was something, and the start says what to do about it.
+    if (error instanceof WalError) return true;
+    throw error;
+  }
+}
+
+async function surveyData(disk: Disk, folder: DataFolder): Promise<DataSurvey> {
+  const log = await findLog(disk, folder.wal);
+  const store = await findStore(disk, folder);
+  const logElsewhere =
+    store && (!log || store.identity?.logId !== log.identity?.logId)
+      ? await findLogElsewhere(disk, folder, store)
+      : undefined;
+  return {
+    root: folder.root,
+    isPrepared: await isPrepared(disk, folder),
+    walFolder: folder.wal,
+    log,
+    store,
+    logElsewhere,
+  };
+}
+
+async function findLog(disk: Disk, folder: string): Promise<FoundLog | undefined> {
+  if (!(await walExists(disk, folder))) return undefined;
+  return { identity: await readLogIdentity(disk, folder), contents: await surveyWal(disk, folder) };
+}
+
+async function findStore(disk: Disk, folder: DataFolder): Promise<FoundStore | undefined> {
+  const path = await newestStoreFolder(disk, folder);
+  if (path === undefined) return undefined;
+  return { folder: path, identity: await readStoreIdentity(disk, path), indexInName: parseStoreIndex(basename(path)) };
+}
+
+/**
+ * Looks for a store's log where it was last and where it is without --wal-dir; one without a mark may be an earlier release's.
+ * The log in another data dir is that one's: this one is a copy of it, and must not write there.
+ */
+async function findLogElsewhere(disk: Disk, folder: DataFolder, { identity }: FoundStore): Promise<string | undefined> {
+  for (const path of [separateWalFolder(identity) ?? "", join(folder.member, "wal")]) {
+    if (path === "" || path === folder.wal || !(await walExists(disk, path))) continue;
+    const foundIdentity = await readLogIdentity(disk, path).catch(() => undefined);
+    if (foundIdentity?.logId === identity?.logId) return path;
+  }
+  return undefined;
+}

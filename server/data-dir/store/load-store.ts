@@ -1,0 +1,53 @@
+import type { Store, StoreRange, StoreRow } from "../../backend/store.ts";
+import type { RecoveredState } from "../../apply/state-loader.ts";
+import type { StateMachine } from "../../apply/state-machine.ts";
+import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets.ts";
+import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
+import { runToCompletion, type Slices } from "../../base/slices.ts";
+import { readAhead } from "./read-ahead.ts";
+import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
+
+/** Bytes of rows taken in one turn of the event loop while a store is loaded: as many as LevelDB reads at a time. */
+const LOAD_SLICE_BYTES = 256 * 1024;
+
+/**
+ * Fills a fresh machine with a store's rows, in order: our own first, then etcd's buckets. Of the records those that the saved
+ * index knows are left out. Throws an ExplainedError if the index does not fit in memory. A member that is already running
+ * passes `run`, which does the last step in time slices.
+ */
+export async function loadStore(
+  store: Store,
+  machine: StateMachine,
+  run: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState> = runToCompletion,
+): Promise<RecoveredState> {
+  const loader = machine.loader();
+  const [finished] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
+  const compactedRevision = (finished && decodeRevision(finished)?.main) ?? -1;
+  const loadRow = ([key, value]: StoreRow): void => {
+    loader.row(key, value);
+    loader.checkMemory(compactedRevision);
+  };
+  await forEachRow(store, PRIVATE_ROWS, loadRow);
+  const saved = await usableSavedIndex(store);
+  if (!saved) {
+    await forEachRow(store, ALL_BUCKETS, loadRow);
+    return run(loader.finish());
+  }
+  await forEachRow(store, pageRange(saved), ([, page]) => {
+    loader.indexPage(page);
+    loader.checkMemory(compactedRevision);
+  });
+  const after = bucketRange("key", encodeRevision(saved.revision + 1, 0, false));
+  await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
+  await forEachRow(store, { from: after.from, to: ALL_BUCKETS.to }, loadRow);
+  return run(loader.finish(saved));
+}
+
+async function forEachRow(store: Store, range: StoreRange, visit: (row: StoreRow) => void): Promise<void> {
+  const scan = store.scan(range);
+  try {
+    for await (const rows of readAhead(scan, LOAD_SLICE_BYTES)) for (const row of rows) visit(row);
+  } finally {
+    await scan.close();
+  }
+}

@@ -1,0 +1,34 @@
+import type { Store, StoreScan } from "../../backend/store.ts";
+
+/** Receives the bytes of the values in one write, or in one slice of a scan. */
+export type StoreMeter = (operation: "write" | "scan", bytes: number) => void;
+
+/** Wraps a store to report the progress of an import or a load. */
+export function meteredStore(store: Store, meter: StoreMeter): Store {
+  return {
+    async write(operations, options) {
+      await store.write(operations, options);
+      const bytes = operations.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+      meter("write", bytes);
+    },
+    scan: (...range) => meteredScan(store.scan(...range), meter),
+    getMany: (keys) => store.getMany(keys),
+    compact: (range) => store.compact(range),
+    hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
+    sizeOnDisk: () => store.sizeOnDisk(),
+    close: () => store.close(),
+  };
+}
+
+function meteredScan(scan: StoreScan, meter: StoreMeter): StoreScan {
+  return {
+    async next(byteLimit) {
+      const rows = await scan.next(byteLimit);
+      const bytes = rows.reduce((sum, [, value]) => sum + value.length, 0);
+      meter("scan", bytes);
+      return rows;
+    },
+    rewind: (from) => scan.rewind(from),
+    close: () => scan.close(),
+  };
+}

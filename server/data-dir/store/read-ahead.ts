@@ -1,0 +1,19 @@
+import type { StoreRow, StoreScan } from "../../backend/store.ts";
+
+/**
+ * Yields the remaining rows of a scan in slices. The store reads the next slice while the caller processes one. No read
+ * is under way once the loop has ended. The caller closes the scan.
+ */
+export async function* readAhead(scan: StoreScan, sliceBytes: number): AsyncGenerator<readonly StoreRow[]> {
+  for (let rows = await scan.next(sliceBytes); rows.length > 0;) {
+    const next = scan.next(sliceBytes);
+    // A failure counts only if the caller asks for that slice.
+    const settled = next.catch(() => undefined);
+    try {
+      yield rows;
+    } finally {
+      await settled;
+    }
+    rows = await next;
+  }
+}

@@ -1,0 +1,108 @@
+import { DomainError } from "../base/domain-error.ts";
+import { Code, RpcError } from "../rpc/status.ts";
+
+const SPACES: ReadonlySet<string> = new Set(" \t\r\n");
+const QUOTE_OR_ESCAPE = /["\\]/g;
+/**
+ * Opening brackets and commas in one value. The parser makes an object for each before the parts of the message can be counted
+ * (`proto/message-scan`): three million take 600 MiB. 50,000 operations of a transaction have half as many.
+ */
+const MAX_DELIMITERS = 500_000;
+
+/**
+ * Splits a text that arrives in pieces into the JSON values that stand in it one after the other, with or without
+ * anything between them. Whether each is sound is for its parser to say. Each character is looked at once, however small the
+ * pieces are.
+ */
+export class JsonSplitter {
+  readonly #maxLength: number;
+  /** Of the value that has begun. */
+  #parts: string[] = [];
+  #length = 0;
+  #depth = 0;
+  #delimiterCount = 0;
+  #isInString = false;
+  #isEscaped = false;
+
+  /** Longer values are refused, so that nobody fills the memory. */
+  constructor(maxLength: number) {
+    this.#maxLength = maxLength;
+  }
+
+  /** Characters of the value that has begun. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** In how many strings it is held. */
+  get partCount(): number {
+    return this.#parts.length;
+  }
+
+  /** More of the text; the values that are complete now. Fault: a value is too long, or has too many parts. */
+  *push(piece: string): Generator<string> {
+    let start = 0;
+    for (let position = 0; position < piece.length; position++) {
+      if (this.#isInString && !this.#isEscaped) position = findQuoteOrEscape(piece, position);
+      const character = piece.charAt(position);
+      if (this.#length === 0 && start === position && SPACES.has(character)) {
+        start++;
+        continue;
+      }
+      const end = this.#endAt(character, position);
+      if (end === undefined) continue;
+      this.#append(piece.slice(start, end));
+      yield this.rest();
+      this.#parts = [];
+      this.#length = 0;
+      this.#depth = 0;
+      this.#delimiterCount = 0;
+      start = end;
+      position = end - 1;
+    }
+    this.#append(piece.slice(start));
+    if (this.#length > this.#maxLength) {
+      const message = `grpc: received message larger than max (${String(this.#length)} vs. ${String(this.#maxLength)})`;
+      throw new RpcError(Code.RESOURCE_EXHAUSTED, message);
+    }
+  }
+
+  /** What is left at the end of the text: a value that only its end could end, such as a number, or half of one. */
+  rest(): string {
+    return this.#parts.join("").trim();
+  }
+
+  /** Objects and lists end with their bracket, strings with their quote; what begins otherwise ends before a space. */
+  #endAt(character: string, position: number): number | undefined {
+    if (this.#isInString) {
+      if (this.#isEscaped) this.#isEscaped = false;
+      else if (character === "\\") this.#isEscaped = true;
+      else if (character === '"') {
+        this.#isInString = false;
+        if (this.#depth === 0) return position + 1;
+      }
+    } else if (character === '"') this.#isInString = true;
+    else if (character === "{" || character === "[" || character === ",") this.#countDelimiter(character);
+    else if (character === "}" || character === "]") {
+      if (--this.#depth <= 0) return position + 1;
+    } else if (this.#depth === 0 && SPACES.has(character)) return position;
+    return undefined;
+  }
+
+  #countDelimiter(character: string): void {
+    if (character !== ",") this.#depth++;
+    if (++this.#delimiterCount > MAX_DELIMITERS) throw new DomainError("request-too-large");
+  }
+
+  #append(text: string): void {
+    if (text === "") return;
+    this.#parts.push(text);
+    this.#length += text.length;
+  }
+}
+
+/** Where the next character stands that matters within a string, or else the last one. Values are megabytes of base64. */
+function findQuoteOrEscape(piece: string, from: number): number {
+  QUOTE_OR_ESCAPE.lastIndex = from;
+  return (QUOTE_OR_ESCAPE.test(piece) ? QUOTE_OR_ESCAPE.lastIndex : piece.length) - 1;
+}

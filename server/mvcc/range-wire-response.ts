@@ -1,0 +1,183 @@
+import { assert, must } from "../base/assert.ts";
+import { borrowBuffer, MAX_POOLED_BYTES } from "../base/buffer-pool.ts";
+import { Slab } from "../base/slab.ts";
+import type { Slices } from "../base/slices.ts";
+import {
+  BATCH_BYTES,
+  fetchInBatches,
+  fetchRecords,
+  type Fetching,
+  type CacheAllowance,
+  type RecordCache,
+} from "./fetching.ts";
+import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import { RECORD_OVERHEAD_BYTES, recordBytes } from "./key-version.ts";
+import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
+import { decodeRecord } from "./record-codec.ts";
+import { RangeResponseBuffer } from "./range-response-buffer.ts";
+import { recordsSize, WireResponse, writeRecords } from "./wire-response.ts";
+import type { KeyValue } from "../proto/gen/kv_pb.js";
+import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
+import { headerFieldSize, writeHeaderField } from "../proto/header-codec.ts";
+import { varintSize, WireWriter } from "../proto/wire.ts";
+
+/** Records that lose their value between two pauses. */
+const SLICE_RECORDS = 2000;
+/** Fewer records are garbage before they grow old. */
+const MIN_BUFFERED_RECORDS = 256;
+/** From so many on, an object for each would lengthen the pauses of the collector, also where memory holds them all. */
+const ALWAYS_BUFFERED_RECORDS = 8192;
+/** A keys-only range claims memory in steps of this size. */
+const KEYS_RESERVATION_BYTES = 1024 * 1024;
+const SAMPLED_RECORDS = 8;
+const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
+
+/** The answer to a range. Its records are decoded only for those who look into `kvs`. */
+export class RangeWireResponse extends WireResponse implements RangeResponse {
+  readonly $typeName = "etcdserverpb.RangeResponse";
+  header?: ResponseHeader;
+  readonly more: boolean;
+  readonly count: bigint;
+  readonly #frame: RangeFrame;
+  #records: readonly Uint8Array[];
+  /** In the place of records. */
+  readonly #responseBuffer: RangeResponseBuffer | undefined;
+  #kvs: KeyValue[] | undefined;
+
+  /** The records in their order, none of them beyond the limit. */
+  constructor(frame: RangeFrame, records: readonly Uint8Array[] | RangeResponseBuffer) {
+    super();
+    this.#frame = frame;
+    this.#records = records instanceof RangeResponseBuffer ? [] : records;
+    this.#responseBuffer = records instanceof RangeResponseBuffer ? records : undefined;
+    if (frame.header) this.header = frame.header;
+    this.more = frame.more;
+    this.count = BigInt(frame.count);
+  }
+
+  get kvs(): KeyValue[] {
+    return (this.#kvs ??= this.#decodeRecords());
+  }
+
+  *measure(): Slices<number> {
+    if (this.#frame.strip) this.#records = yield* stripRecords(this.#records, this.#frame.strip);
+    return this.#size();
+  }
+
+  *writeTo(writer: WireWriter): Slices<void> {
+    if (this.header) writeHeaderField(writer, this.header);
+    yield* this.#responseBuffer?.writeTo(writer) ?? writeRecords(writer, TAG.kvs, this.#records);
+    this.#writeCounters(writer);
+  }
+
+  override release(): void {
+    this.#responseBuffer?.release();
+  }
+
+  protected override encodeInPlace(): Uint8Array | undefined {
+    if (!this.#responseBuffer?.canBeFramed) return undefined;
+    const writer = new WireWriter(new Uint8Array(this.#size() - this.#responseBuffer.length));
+    if (this.header) writeHeaderField(writer, this.header);
+    const headerEnd = writer.position;
+    this.#writeCounters(writer);
+    return this.#responseBuffer.frameInPlace(writer.buffer.subarray(0, headerEnd), writer.buffer.subarray(headerEnd));
+  }
+
+  /** One record needs no pauses, and so no generators (`point-read`). */
+  protected override encodeAtOnce(): Uint8Array {
+    if (this.#records.length > 1 || this.#responseBuffer || this.#frame.strip) return super.encodeAtOnce();
+    const writer = new WireWriter(borrowBuffer(this.#size()));
+    if (this.header) writeHeaderField(writer, this.header);
+    for (const record of this.#records) writer.bytesField(TAG.kvs, record);
+    this.#writeCounters(writer);
+    assert(writer.position === writer.buffer.length, "a response has its computed length");
+    return writer.buffer;
+  }
+
+  #size(): number {
+    const header = this.header ? headerFieldSize(this.header) : 0;
+    const counters = (this.more ? 2 : 0) + (this.count === 0n ? 0 : 1 + varintSize(this.#frame.count));
+    return header + (this.#responseBuffer?.length ?? recordsSize(this.#records)) + counters;
+  }
+
+  #writeCounters(writer: WireWriter): void {
+    writer.flagField(TAG.more, this.more);
+    writer.numberField(TAG.count, this.count);
+  }
+
+  #decodeRecords(): KeyValue[] {
+    const { strip } = this.#frame;
+    return (this.#responseBuffer?.records() ?? this.#records).map((record) =>
+      decodeRecord(strip ? strip(record) : record),
+    );
+  }
+}
+
+/** Fetches what a range has named, and puts it in order. */
+export function* buildRangeResponse(
+  cache: RecordCache,
+  { neededVersions, frame }: RangePlan,
+  allowance?: CacheAllowance,
+): Fetching<RangeWireResponse> {
+  const bytes = recordBytes(neededVersions);
+  if (frame.strip && !frame.arrange && bytes > BATCH_BYTES) {
+    const keys = yield* fetchKeysOnly(fetchInBatches(cache, neededVersions, allowance), frame.strip);
+    return new RangeWireResponse({ ...frame, strip: undefined }, keys);
+  }
+  if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
+  if (!frame.strip && !frame.arrange && (bytes > MAX_POOLED_BYTES || shouldUseResponseBuffer(cache, neededVersions))) {
+    const responseBuffer = new RangeResponseBuffer(TAG.kvs, neededVersions);
+    for (const batch of fetchInBatches(cache, neededVersions, allowance)) yield* responseBuffer.add(yield* batch);
+    return new RangeWireResponse(frame, responseBuffer);
+  }
+  const records = yield* fetchRecords(cache, neededVersions, allowance);
+  return new RangeWireResponse(frame, frame.arrange ? yield* frame.arrange(records) : records);
+}
+
+/** Drops the values of each batch as it arrives, so a keys-only range needs memory for its keys and for one batch. */
+function* fetchKeysOnly(
+  batches: Iterable<Fetching<readonly Uint8Array[]>>,
+  strip: (record: Uint8Array) => Uint8Array,
+): Fetching<readonly Uint8Array[]> {
+  yield BATCH_BYTES;
+  const strippedRecords: Uint8Array[] = [];
+  let unreservedBytes = 0;
+  for (const batch of batches) {
+    const keys = (yield* batch).map((record) => strip(record));
+    const bytes = recordsSize(keys);
+    // A record without a value is not copied by `strip`, and would keep its whole batch in memory.
+    const slab = new Slab(bytes);
+    for (const key of keys) strippedRecords.push(slab.copyOf(key));
+    unreservedBytes += bytes + keys.length * RECORD_OVERHEAD_BYTES;
+    if (unreservedBytes < KEYS_RESERVATION_BYTES) continue;
+    yield unreservedBytes;
+    unreservedBytes = 0;
+  }
+  return strippedRecords;
+}
+
+/** Whether much has to be fetched is judged by a sample, from the last record on, which is the last to be cached. What memory holds already need not be copied twice. */
+function shouldUseResponseBuffer(cache: RecordCache, versions: RangePlan["neededVersions"]): boolean {
+  if (versions.length < MIN_BUFFERED_RECORDS) return false;
+  if (versions.length >= ALWAYS_BUFFERED_RECORDS) return true;
+  const step = Math.ceil(versions.length / SAMPLED_RECORDS);
+  for (let i = versions.length - 1; i >= 0; i -= step) if (!cache.peek(must(versions[i]))) return true;
+  return false;
+}
+
+/** Plans a range and answers it. */
+export function* readRange(view: RangeView, cache: RecordCache, request: RangeRequest): Fetching<RangeWireResponse> {
+  return yield* buildRangeResponse(cache, yield* planRange(view, request));
+}
+
+function* stripRecords(
+  records: readonly Uint8Array[],
+  strip: (record: Uint8Array) => Uint8Array,
+): Slices<readonly Uint8Array[]> {
+  const strippedRecords: Uint8Array[] = [];
+  for (const record of records) {
+    strippedRecords.push(strip(record));
+    if (strippedRecords.length % SLICE_RECORDS === 0) yield;
+  }
+  return strippedRecords;
+}

@@ -1,0 +1,87 @@
+import { toBinary, type DescMessage } from "@bufbuild/protobuf";
+import { assert } from "../base/assert.ts";
+import { borrowBuffer } from "../base/buffer-pool.ts";
+import { runToCompletion, type Slices } from "../base/slices.ts";
+import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
+import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import type { Fetching } from "./fetching.ts";
+
+/** Records written between two pauses. */
+const SLICE_RECORDS = 2000;
+/** Bytes of an answer written between two pauses. */
+export const SLICE_BYTES = 2 * 1024 * 1024;
+
+/**
+ * An answer that knows its form on the wire. A stored record is, byte for byte, the KeyValue that goes out, so an answer of any
+ * size is put together from records as they are, with pauses. Its header must be complete before.
+ */
+export abstract class WireResponse {
+  #encoded: Uint8Array | undefined;
+
+  /** Works out how many bytes `writeTo` will write. */
+  abstract measure(): Slices<number>;
+  abstract writeTo(writer: WireWriter): Slices<void>;
+
+  /** The message on the wire. It belongs to the caller, who may give it back (`base/buffer-pool`). A large answer cannot be read afterwards. */
+  takeEncoded(): Uint8Array {
+    const encoded = this.#encoded ?? this.encodeAtOnce();
+    this.#encoded = undefined;
+    this.release();
+    return encoded;
+  }
+
+  /** The answer has left: what it has borrowed goes back. */
+  release(): void {}
+
+  /** The whole message, if it can be completed in memory that the answer has already. */
+  protected encodeInPlace(): Uint8Array | undefined {
+    return undefined;
+  }
+
+  protected encodeAtOnce(): Uint8Array {
+    return runToCompletion(this.#write(runToCompletion(this.measure())));
+  }
+
+  /** Makes the message with pauses, once there is room for it. With `isInPlace` a large range needs no room for a copy. */
+  *encode(isInPlace = false): Fetching<void> {
+    this.#encoded = isInPlace ? this.encodeInPlace() : undefined;
+    if (this.#encoded) return;
+    const length = yield* this.measure();
+    if (length >= SMALL_RESPONSE_BYTES) yield length;
+    this.#encoded = yield* this.#write(length);
+  }
+
+  *#write(length: number): Slices<Uint8Array> {
+    const writer = new WireWriter(borrowBuffer(length));
+    yield* this.writeTo(writer);
+    assert(writer.position === length, "a response has its computed length");
+    return writer.buffer;
+  }
+}
+
+/** The codec of answers of which some know their form on the wire. */
+export function wireResponseEncoder(schema: DescMessage): (response: unknown) => Uint8Array {
+  return (response) =>
+    response instanceof WireResponse ? response.takeEncoded() : toBinary(schema, response as never);
+}
+
+/** Bytes of records, each in a field of its own. */
+export function recordsSize(records: readonly Uint8Array[]): number {
+  let size = 0;
+  for (const { length } of records) size += lengthDelimitedSize(length);
+  return size;
+}
+
+/** Writes records, each in a field with this tag. */
+export function* writeRecords(writer: WireWriter, tag: number, records: readonly Uint8Array[]): Slices<void> {
+  let sliceStart = writer.position;
+  let sliceRecords = 0;
+  for (const record of records) {
+    writer.byte(tag);
+    writer.bytes(record);
+    if (++sliceRecords < SLICE_RECORDS && writer.position - sliceStart < SLICE_BYTES) continue;
+    yield;
+    sliceStart = writer.position;
+    sliceRecords = 0;
+  }
+}

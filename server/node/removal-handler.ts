@@ -1,0 +1,37 @@
+import type { NodeId } from "../base/ids.ts";
+import type { LogClient } from "../ports/log.ts";
+import { LostDiskError } from "../replica/integrity/lost-disk-error.ts";
+import type { RemovalMarker } from "../data-dir/safeguards/removal-marker.ts";
+
+export interface RemovalHandlerOptions {
+  readonly marker: RemovalMarker;
+  readonly isStopping: () => boolean;
+  readonly onRemoved: (advice: string) => void;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** What follows when others say that the cluster goes on without this member. Only they know it: the next start has to, before this one ends. */
+export function removalHandler(
+  options: RemovalHandlerOptions,
+): Pick<LogClient, "onRemoved" | "onRemovalDisputed" | "onSuperseded"> {
+  const { marker, isStopping, onRemoved, onFatal } = options;
+  const writeMarker = (reporters: readonly NodeId[], exit: (advice: string) => void): void => {
+    if (isStopping()) return;
+    marker.recordRemoval(reporters).then(() => {
+      exit(marker.advice);
+    }, onFatal);
+  };
+  return {
+    onRemoved: (reporters) => {
+      writeMarker(reporters, onRemoved);
+    },
+    onRemovalDisputed: (dispute) => {
+      marker.recordDispute(dispute);
+    },
+    onSuperseded: (peers) => {
+      writeMarker(peers, (advice) => {
+        onFatal(new LostDiskError(advice));
+      });
+    },
+  };
+}

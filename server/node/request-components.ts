@@ -1,0 +1,80 @@
+import { IdGenerator } from "../base/id-generator.ts";
+import type { Leadership } from "../replica/leadership.ts";
+import { Logins } from "../replica/logins.ts";
+import type { Log } from "../ports/log.ts";
+import type { NodeConfig, NodeDependencies } from "./node-options.ts";
+import type { Outcome } from "../apply/outcome.ts";
+import { Proposals } from "../replica/proposals.ts";
+import { ReadBarrier } from "../consensus/read-barrier.ts";
+import type { Recovered } from "../data-dir/recovered.ts";
+import type { StateComponents } from "./state-components.ts";
+
+/** The base timeout of a request. Two election timeouts are added to it (etcd's ReqTimeout). */
+const REQUEST_TIMEOUT_MS = 5000;
+
+/**
+ * The components in which requests wait: for a proposal to be applied, for a linearizable read, or for a login. They do
+ * not depend on peers.
+ */
+export interface RequestComponents {
+  readonly proposals: Proposals<Outcome>;
+  readonly readGate: ReadBarrier;
+  readonly logins: Logins;
+  readonly nextId: () => bigint;
+  readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+export interface RequestComponentsOptions {
+  readonly config: NodeConfig;
+  readonly dependencies: NodeDependencies;
+  readonly recovered: Recovered;
+  readonly state: StateComponents;
+  readonly leadership: Leadership;
+  /** A getter, because the log takes proposals from these components and is therefore created after them. */
+  readonly log: () => Log;
+}
+
+/** Creates the request components of a member from its recovered state. */
+export function makeRequestComponents(options: RequestComponentsOptions): RequestComponents {
+  const { config, dependencies, recovered, state, leadership, log } = options;
+  const { clock } = dependencies;
+  const { applied, stats } = state;
+  const electionTimeoutMs = config.tickMs * config.electionTicks;
+  const timeoutMs = REQUEST_TIMEOUT_MS + 2 * electionTimeoutMs;
+  const ids = new IdGenerator(recovered.selfId, clock.unixMs());
+  const nextId = (): bigint => ids.next();
+  return {
+    nextId,
+    electionTimeoutMs,
+    requestTimeoutMs: timeoutMs,
+    proposals: new Proposals({
+      stats: stats.consensus,
+      clock,
+      nextId,
+      durations: config.compatibility.hasLatencyMetrics ? stats.requests : undefined,
+      prefersRevocations: config.prefersRevocations,
+      maxRequestBytes: config.maxRequestBytes,
+      timeoutMs,
+      applyLag: () => log().status.commit - applied.value,
+      onQueued: () => {
+        log().wake();
+      },
+      onAbandoned: () => {
+        log().withdrawProposals();
+      },
+      timeoutFault: () => (leadership.leaderlessSinceMs === undefined ? "timeout" : "timeout-leader-fail"),
+    }),
+    readGate: new ReadBarrier({
+      requestReadIndex: (context) => {
+        log().readIndex(context);
+      },
+      applied,
+      stats: stats.consensus,
+      clock,
+      nextId,
+      timeoutMs,
+    }),
+    logins: new Logins({ clock, applied, ttlMs: config.simpleTokenTtlMs, timeoutMs }),
+  };
+}

@@ -1,0 +1,114 @@
+import type { StateMachineOptions } from "../apply/state-machine.ts";
+import { AppliedIndex } from "../replica/applied-index.ts";
+import { ResponseBudget } from "../memory/response-budget.ts";
+import { Compactor } from "../replica/store/compactor.ts";
+import { Defragmenter } from "../replica/store/defragmenter.ts";
+import { Hashing } from "../replica/integrity/hashing.ts";
+import { IndexSaver } from "../replica/store/index-saver.ts";
+import { LocalSnapshotter } from "../replica/snapshots/local-snapshotter.ts";
+import type { Log } from "../ports/log.ts";
+import type { NodeConfig, NodeDependencies } from "./node-options.ts";
+import { NodeStats } from "../replica/node-stats.ts";
+import { Pins } from "../replica/store/pins.ts";
+import type { Recovered } from "../data-dir/recovered.ts";
+import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
+import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
+import { RecordFetcher } from "../replica/store/record-fetcher.ts";
+import { StoreFlusher } from "../replica/store/store-flusher.ts";
+import { StoreReader } from "../replica/store/store-reader.ts";
+import { SLICED_WORK } from "../scheduling/limits.ts";
+import { WorkQueue } from "../scheduling/work-queue.ts";
+import { Watchers } from "../replica/store/watchers.ts";
+import type { BacklogSpace } from "../consensus/log-backlog.ts";
+
+/** The components that read, write and maintain the store. They do not depend on clients or peers. */
+export interface StateComponents {
+  readonly applied: AppliedIndex;
+  readonly workQueue: WorkQueue;
+  readonly flusher: StoreFlusher;
+  readonly reader: StoreReader;
+  readonly watchers: Watchers;
+  readonly hashing: Hashing;
+  readonly compactor: Compactor;
+  readonly localSnapshotter: LocalSnapshotter;
+  readonly indexSaver: IndexSaver;
+  readonly snapshots: SnapshotSource;
+  readonly installer: SnapshotInstaller;
+  readonly defragmenter: Defragmenter;
+  readonly backlogSpace: BacklogSpace;
+  readonly stats: NodeStats;
+  /** The number of reads in progress that keep a compaction from deleting rows. */
+  readonly openReads: () => number;
+}
+
+/** Creates the store's components of a member from its recovered state. */
+export function makeStateComponents(
+  config: NodeConfig,
+  dependencies: NodeDependencies,
+  recovered: Recovered,
+  machine: StateMachineOptions,
+  log: () => Log,
+): StateComponents {
+  const { clock, logger, disk, folder, onFatal: onFailure } = dependencies;
+  const { replica } = recovered;
+  const applied = new AppliedIndex(recovered.log.appliedIndex);
+  const pins = new Pins();
+  const views = new Pins();
+  const workQueue = new WorkQueue(clock, SLICED_WORK);
+  const { stats = new NodeStats() } = dependencies;
+  const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits);
+  const reads = { replica, flusher, pins, views, workQueue, stats };
+  const budget = new ResponseBudget(config, clock, logger);
+  const hashing = new Hashing(reads);
+  return {
+    applied,
+    workQueue,
+    flusher,
+    reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock)),
+    watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
+    hashing,
+    stats,
+    openReads: () => pins.count + views.count,
+    compactor: new Compactor({
+      ...reads,
+      hashing,
+      clock,
+      logger,
+      onFailure,
+      batchLimit: config.compactionBatchLimit,
+      pauseMs: config.compactionPauseMs,
+    }),
+    localSnapshotter: new LocalSnapshotter({
+      applied,
+      flush: () => flusher.flush(),
+      log,
+      onFailure,
+      snapshotIndex: recovered.log.snapshot?.index ?? 0,
+      ...config,
+    }),
+    indexSaver: new IndexSaver({
+      replica,
+      flusher,
+      workQueue,
+      clock,
+      logger,
+      onFailure,
+      minRecords: config.savedIndexRecords,
+    }),
+    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, logger, stats }),
+    installer: new SnapshotInstaller({
+      disk,
+      folder,
+      openStore: dependencies.openStore,
+      mark: recovered.logIdentity,
+      machine,
+      workQueue,
+      logger,
+      readers: [pins, views],
+      onFailure,
+      stats,
+    }),
+    backlogSpace: { disk, folder: folder.snapshots, hasFreeSpace: (bytes) => replica.store.hasFreeSpace(bytes) },
+    defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats }),
+  };
+}

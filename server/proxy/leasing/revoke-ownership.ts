@@ -1,0 +1,63 @@
+import { byteString, type ByteString } from "../../base/byte-string.ts";
+import { Event_EventType as EventType, type KeyValue } from "../../proto/gen/kv_pb.js";
+import { Code, RpcError } from "../../rpc/status.ts";
+import type { KeyInterval } from "../keys/key-namespace.ts";
+import { requestRevokeTxn, isRevokeRequested } from "./leasing-txns.ts";
+import type { Origin } from "../upstream/upstream.ts";
+import type { UpstreamKv } from "../upstream/upstream-kv.ts";
+import { watchFrom } from "../watch/watch-from.ts";
+import type { OpenWatch } from "../watch/watch-ranges.ts";
+
+/** Owners that are asked at once for one change. */
+const MAX_CONCURRENT_REVOKES = 32;
+
+/** Leasing keys of others, as they were seen in an interval at a revision. */
+export interface ForeignKeys {
+  readonly interval: KeyInterval;
+  readonly leasingKeys: readonly KeyValue[];
+  readonly revision: bigint;
+}
+
+/**
+ * Asks the owners for these keys and waits until they have given them up: as long as their leases live if they do not
+ * answer. Afterwards others may own them again.
+ */
+export async function revokeOwnership(
+  foreign: ForeignKeys,
+  { kv, openWatch }: { readonly kv: UpstreamKv; readonly openWatch: OpenWatch },
+  origin: Origin,
+): Promise<void> {
+  const toRevoke = foreign.leasingKeys.filter((leasingKey) => !isRevokeRequested(leasingKey));
+  for (let offset = 0; offset < toRevoke.length; offset += MAX_CONCURRENT_REVOKES) {
+    const batch = toRevoke.slice(offset, offset + MAX_CONCURRENT_REVOKES);
+    await Promise.all(batch.map((leasingKey) => kv.txn(requestRevokeTxn(leasingKey), origin)));
+  }
+  await waitForDeletion(foreign, openWatch, origin);
+}
+
+/** Resolves when each of the leasing keys has been deleted after it was seen, or nobody can say any more whether. */
+async function waitForDeletion({ interval, leasingKeys, revision }: ForeignKeys, openWatch: OpenWatch, origin: Origin) {
+  const remaining = new Set<ByteString>(leasingKeys.map(({ key }) => byteString(key)));
+  const outcome = Promise.withResolvers<void>();
+  const start = { from: revision + 1n, token: origin.metadata("token") };
+  const watch = watchFrom(openWatch, interval, start, ({ events, canceled, compactRevision, cancelReason }) => {
+    for (const { type, kv } of events) if (kv && type === EventType.DELETE) remaining.delete(byteString(kv.key));
+    // What is compacted is not told any more: the leasing keys have to be looked at again.
+    if (remaining.size === 0 || compactRevision > 0n) outcome.resolve();
+    else if (canceled) outcome.reject(watchRefusedError(cancelReason));
+  });
+  origin.onCancelled(() =>
+    outcome.reject(
+      new RpcError(Code.CANCELED, "the call was canceled while waiting for another proxy to release a key"),
+    ),
+  );
+  try {
+    await outcome.promise;
+  } finally {
+    watch.close();
+  }
+}
+
+function watchRefusedError(reason: string): RpcError {
+  return new RpcError(Code.FAILED_PRECONDITION, `cannot watch the leasing keys: ${reason}`);
+}

@@ -1,0 +1,135 @@
+import { create } from "@bufbuild/protobuf";
+import { byteString } from "../../base/byte-string.ts";
+import { must } from "../../base/assert.ts";
+import { LargeMap } from "../../base/large-map.ts";
+import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "../../proto/gen/rpc_pb.js";
+import type { KeyInterval } from "../keys/key-namespace.ts";
+import { WatchBroadcast, type WatchSource } from "./watch-broadcast.ts";
+import type { WatchReceiver } from "./watch-receiver.ts";
+
+/** A broadcast with so many stays by itself instead of joining another one (etcd's maxCoalesceReceivers). */
+const MAX_MOVED_RECEIVERS = 5;
+
+/** What a watch of the cluster reports to. */
+export interface WatchSink {
+  /** Where to go on if the watch has to begin anew. */
+  readonly nextRevision: bigint;
+  deliver(response: WatchResponse): void;
+}
+
+/** Begins a watch of the cluster; `token` is that of the client who asked first. */
+export type OpenWatch = (keys: KeyInterval, token: string | undefined, sink: WatchSink) => WatchSource;
+
+interface Subscription {
+  readonly range: string;
+  readonly keys: KeyInterval;
+  readonly token: string | undefined;
+  broadcast: WatchBroadcast;
+}
+
+/** All watches of all clients, by what they watch: as few watches of the cluster as give everybody their events. */
+export class WatchRanges {
+  readonly #open: OpenWatch;
+  readonly #broadcasts = new LargeMap<Set<WatchBroadcast>>();
+  readonly #subscriptions = new Map<WatchReceiver, Subscription>();
+  #sharedEvents = 0;
+
+  constructor(open: OpenWatch) {
+    this.#open = open;
+  }
+
+  /** Watchers that need no watch of the cluster of their own. */
+  get coalescedWatchers(): number {
+    let upstreamCount = 0;
+    for (const broadcasts of this.#broadcasts.values()) upstreamCount += broadcasts.size;
+    return this.#subscriptions.size - upstreamCount;
+  }
+
+  /** Responses that were handed out without having come from the cluster once more. */
+  get coalescedEvents(): number {
+    return this.#sharedEvents;
+  }
+
+  add(keys: KeyInterval, receiver: WatchReceiver, token: string | undefined): void {
+    const range = `${String(keys.key.length)}\n${byteString(keys.key)}${byteString(keys.rangeEnd)}`;
+    const broadcasts = this.#broadcasts.get(range) ?? new Set<WatchBroadcast>();
+    this.#broadcasts.set(range, broadcasts);
+    for (const broadcast of broadcasts) {
+      if (!broadcast.admit(receiver, createdResponse)) continue;
+      this.#subscriptions.set(receiver, { range, keys, token, broadcast });
+      return;
+    }
+    const newBroadcast = new WatchBroadcast(receiver, token, (broadcast) =>
+      this.#open(keys, token, {
+        get nextRevision() {
+          return broadcast.nextRevision;
+        },
+        deliver: (response) => {
+          this.#deliver(range, broadcast, response);
+        },
+      }),
+    );
+    broadcasts.add(newBroadcast);
+    this.#subscriptions.set(receiver, { range, keys, token, broadcast: newBroadcast });
+  }
+
+  /** A watcher leaves; whoever is not here is passed over. */
+  remove(receiver: WatchReceiver): void {
+    const subscription = this.#subscriptions.get(receiver);
+    if (!subscription) return;
+    this.#subscriptions.delete(receiver);
+    subscription.broadcast.receivers.delete(receiver);
+    if (subscription.broadcast.receivers.size === 0) this.#end(subscription.range, subscription.broadcast);
+  }
+
+  #deliver(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
+    this.#sharedEvents += Math.max(0, broadcast.receivers.size - 1);
+    if (response.canceled) return this.#cancel(range, broadcast, response);
+    broadcast.deliver(response);
+    this.#coalesce(range, broadcast);
+  }
+
+  /** The cluster has ended a watch. Those go on elsewhere who are not meant: they are beyond the compaction, or have another token. */
+  #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
+    const { compactRevision } = response;
+    const unaffected = new Map<WatchReceiver, Subscription>();
+    for (const receiver of broadcast.receivers) {
+      const subscription = must(this.#subscriptions.get(receiver));
+      const isPastCompaction =
+        receiver.nextRevision >= compactRevision && receiver.nextRevision > broadcast.nextRevision;
+      if (compactRevision > 0n ? isPastCompaction : subscription.token !== broadcast.token) {
+        unaffected.set(receiver, subscription);
+        broadcast.receivers.delete(receiver);
+      }
+      // Nobody is in it any more when they hear of it.
+      this.#subscriptions.delete(receiver);
+    }
+    this.#end(range, broadcast);
+    for (const [receiver, { keys, token }] of unaffected) this.add(keys, receiver, token);
+    broadcast.deliver(response);
+  }
+
+  /** Moves the watchers of a broadcast to another one that is just as far, and ends it. */
+  #coalesce(range: string, broadcast: WatchBroadcast): void {
+    const { size } = broadcast.receivers;
+    if (size === 0 || size >= MAX_MOVED_RECEIVERS) return;
+    for (const other of must(this.#broadcasts.get(range))) {
+      const moved = [...broadcast.receivers];
+      if (other === broadcast || !other.absorb(broadcast)) continue;
+      for (const receiver of moved) must(this.#subscriptions.get(receiver)).broadcast = other;
+      this.#end(range, broadcast);
+      return;
+    }
+  }
+
+  #end(range: string, broadcast: WatchBroadcast): void {
+    const broadcasts = this.#broadcasts.get(range);
+    broadcasts?.delete(broadcast);
+    if (broadcasts?.size === 0) this.#broadcasts.delete(range);
+    broadcast.close();
+  }
+}
+
+function createdResponse(header: ResponseHeader | undefined): WatchResponse {
+  return create(WatchResponseSchema, { ...(header && { header }), created: true });
+}

@@ -1,0 +1,76 @@
+import { nextRevisionAfter } from "../../client/watch-position.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+import { Event_EventType as EventType } from "../../proto/gen/kv_pb.js";
+import type { ResponseHeader } from "../../proto/gen/rpc_pb.js";
+import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
+
+/** What one watcher of a client wants of the responses that several share. */
+export interface WatchReceiverOptions {
+  readonly startRevision: bigint;
+  readonly progressNotify: boolean;
+  readonly includePrevKv: boolean;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+}
+
+/** What a watcher is told; its stream adds the id. */
+export type WatchNotification = Pick<
+  WatchResponse,
+  "header" | "created" | "canceled" | "compactRevision" | "cancelReason" | "events"
+>;
+
+/** One watcher of a client: it takes from shared responses what is new to it and what it wants. */
+export class WatchReceiver {
+  readonly #options: WatchReceiverOptions;
+  readonly #notify: (notification: WatchNotification) => void;
+  #nextRevision: bigint;
+  #lastHeader: ResponseHeader | undefined;
+  #isCreated = false;
+
+  constructor(options: WatchReceiverOptions, notify: (notification: WatchNotification) => void) {
+    this.#options = options;
+    this.#nextRevision = options.startRevision;
+    this.#notify = notify;
+  }
+
+  /** The first revision that it has not seen; FROM_NOW_ON before it knows where it begins. */
+  get nextRevision(): bigint {
+    return this.#nextRevision;
+  }
+
+  /** The header of what it was told last. */
+  get lastHeader(): ResponseHeader | undefined {
+    return this.#lastHeader;
+  }
+
+  receive(response: WatchResponse): void {
+    // It may have moved to a new watch of the cluster.
+    if (response.created && !response.canceled && this.#isCreated) return;
+    this.#isCreated ||= response.created;
+    const newEvents = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
+    this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
+    if (isProgress(response) && !this.#options.progressNotify) return;
+    const events = newEvents
+      .filter((event) => this.#passesFilters(event))
+      .map((event) => this.#applyPrevKvOption(event));
+    if (response.events.length > 0 && events.length === 0 && !response.created && !response.canceled) return;
+    this.#lastHeader = response.header;
+    const { header, created, canceled, compactRevision, cancelReason } = response;
+    this.#notify({ header, created, canceled, compactRevision, cancelReason, events });
+  }
+
+  #passesFilters({ type }: Event): boolean {
+    return type === EventType.PUT ? !this.#options.noPut : !this.#options.noDelete;
+  }
+
+  #applyPrevKvOption(event: Event): Event {
+    if (this.#options.includePrevKv || !event.prevKv) return event;
+    const { prevKv: _prevKv, ...rest } = event;
+    return rest;
+  }
+}
+
+/** Whether a response says no more than how far the watch has come. */
+export function isProgress({ events, created, canceled, compactRevision }: WatchResponse): boolean {
+  return events.length === 0 && !created && !canceled && compactRevision === 0n;
+}

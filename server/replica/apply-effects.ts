@@ -1,0 +1,104 @@
+import { hexId, type NodeId } from "../base/ids.ts";
+import { isBefore, parseStoredVersion } from "../base/minor-version.ts";
+import type { Fact } from "../apply/outcome.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../ports/log.ts";
+import type { Logger } from "../ports/logger.ts";
+import { AlarmType } from "../proto/gen/rpc_pb.js";
+import type { Replica } from "../data-dir/replica.ts";
+import type { Compactor } from "./store/compactor.ts";
+import type { Logins } from "./logins.ts";
+import type { SpaceAlarm } from "./space-alarm.ts";
+
+/** How long a removed member goes on, so that its peers still hear what it has promised. */
+const REMOVED_GRACE_MS = 1000;
+
+export interface ApplyEffectsOptions {
+  readonly selfId: NodeId;
+  readonly replica: Replica;
+  readonly log: Pick<Log, "addMember" | "updateMember" | "removeMember">;
+  readonly compactor: Compactor;
+  readonly logins: Logins;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly spaceAlarm: SpaceAlarm;
+  /** The cluster has another version now; `isLower`: it is on its way back. */
+  readonly onClusterVersion: (isDowngrade: boolean) => void;
+  /** The cluster has removed this member, a while ago. */
+  readonly onSelfRemoved: () => void;
+}
+
+/** What follows outside the replicated state from what was applied to it. */
+export class ApplyEffects {
+  readonly #options: ApplyEffectsOptions;
+
+  constructor(options: ApplyEffectsOptions) {
+    this.#options = options;
+  }
+
+  onFacts(facts: readonly Fact[]): void {
+    for (const fact of facts) this.#handleFact(fact);
+  }
+
+  #handleFact(fact: Fact): void {
+    const { selfId, replica, log, compactor, logins, logger, onClusterVersion } = this.#options;
+    switch (fact.kind) {
+      case "member-added":
+        log.addMember(fact.member);
+        break;
+      case "member-updated":
+        log.updateMember(fact.member);
+        break;
+      case "member-removed":
+        this.#onMemberRemoved(fact.id);
+        break;
+      case "compaction-scheduled":
+        compactor.start();
+        break;
+      case "quota-exceeded":
+        this.#options.spaceAlarm.onExceeded(fact.costBytes, fact.isCurrent);
+        break;
+      case "alarm-cleared":
+        if (fact.alarm.memberID === selfId && fact.alarm.alarm === AlarmType.NOSPACE)
+          replica.machine.indexMemory.setCausedAlarm(false);
+        break;
+      case "cluster-version-changed":
+        logger.info("updated cluster version", { from: fact.previous, to: fact.version });
+        onClusterVersion(isDowngrade(fact.version, fact.previous));
+        break;
+      case "auth-enabled":
+        logger.info("enabled authentication");
+        break;
+      case "auth-disabled":
+        logins.clear();
+        logger.info("disabled authentication");
+        break;
+      case "logged-in":
+        logins.add(fact.username, fact.token);
+        break;
+      case "tokens-invalidated":
+        logins.revokeUser(fact.username);
+        break;
+      case "member-promoted":
+      case "member-attributes-changed":
+      case "downgrade-changed":
+      case "lease-granted":
+      case "lease-revoked":
+      case "alarm-raised":
+        break;
+    }
+  }
+
+  #onMemberRemoved(id: NodeId): void {
+    const { selfId, log, clock, logger, onSelfRemoved } = this.#options;
+    logger.info("removed member", { "removed-remote-peer-id": hexId(id) });
+    log.removeMember(id);
+    // Messages that are on their way may still be needed by the others.
+    if (id === selfId) clock.after(REMOVED_GRACE_MS, onSelfRemoved);
+  }
+}
+
+function isDowngrade(version: string, previous: string | undefined): boolean {
+  const [to, from] = [parseStoredVersion(version), parseStoredVersion(previous ?? "")];
+  return to !== undefined && from !== undefined && isBefore(to, from);
+}

@@ -1,0 +1,144 @@
+import { Distribution, doublingBounds } from "../base/distribution.ts";
+import type { Fact } from "../apply/outcome.ts";
+import { MvccStats } from "../mvcc/mvcc-stats.ts";
+import { ConsensusStats } from "../consensus/consensus-stats.ts";
+import { DISK_BOUNDS_S, LogStats } from "../consensus/log-stats.ts";
+import { ApplyStats, type SlowRequestListener } from "./apply-stats.ts";
+import { OperationDurations } from "./operation-durations.ts";
+
+const LATENCY_BOUNDS_SECONDS = doublingBounds(0.001, 14);
+
+export interface NodeStatsOptions {
+  /** A monotonic clock in milliseconds; without one nothing takes any time. */
+  readonly nowMs?: (() => number) | undefined;
+  /** Applying or reading that takes longer is slow (etcd's --warning-apply-duration). */
+  readonly slowApplyMs?: number | undefined;
+  readonly onSlowApply?: SlowRequestListener | undefined;
+}
+
+/**
+ * What a member has done since its process started, in plain numbers: the parts count, and whoever shows the metrics gives
+ * the numbers their names. They outlive the replicated state, which a snapshot replaces.
+ */
+export class NodeStats {
+  readonly #nowMs: () => number;
+  readonly mvcc = new MvccStats();
+  readonly apply: ApplyStats;
+  readonly log = new LogStats();
+  readonly disk = {
+    commitSeconds: new Distribution(DISK_BOUNDS_S),
+    /** The part of a commit that the store takes. */
+    commitWriteSeconds: new Distribution(DISK_BOUNDS_S),
+    defragSeconds: new Distribution(doublingBounds(0.1, 13)),
+    defragsRunning: 0,
+    /** From the moment that a snapshot is taken to the moment that it is released. */
+    snapshotSeconds: new Distribution(doublingBounds(0.01, 17)),
+    /** A database that came from the leader: all of it, and the sync of its file. */
+    receivedSeconds: new Distribution(doublingBounds(0.1, 10)),
+    receivedSyncSeconds: new Distribution(DISK_BOUNDS_S),
+  };
+  /** The snapshots that began to arrive from a leader, and the bytes of them that were received, imported and loaded. */
+  readonly catchUp = { snapshots: 0, bytes: 0 };
+  readonly hash = {
+    wholeSeconds: new Distribution(doublingBounds(0.01, 15)),
+    revisionSeconds: new Distribution(doublingBounds(0.01, 15)),
+  };
+  readonly compaction = {
+    deletedRows: 0,
+    lastUnixSeconds: 0,
+    totalMs: new Distribution(doublingBounds(100, 14)),
+    indexPauseMs: new Distribution(doublingBounds(0.5, 14)),
+    rowsPauseMs: new Distribution(doublingBounds(1, 13)),
+  };
+  readonly consensus = new ConsensusStats();
+  readonly leases = {
+    granted: 0,
+    revoked: 0,
+    renewed: 0,
+    expired: 0,
+    /** A second to three months. */
+    ttlSeconds: new Distribution(doublingBounds(1, 24)),
+  };
+  readonly watches = { streams: 0, sentEvents: 0, pendingEvents: 0 };
+  /** From the arrival of a request to its outcome. */
+  readonly requests = new OperationDurations(LATENCY_BOUNDS_SECONDS);
+  /** How long it takes to hand responses to watch streams. */
+  readonly watchSending = {
+    eventsSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+    perEventSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+    controlSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+    progressSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
+  };
+  readonly health = {
+    successes: 0,
+    failures: 0,
+    /** By probe and check. */
+    checks: new Map<string, HealthCheckStats>(),
+  };
+
+  constructor({ nowMs = () => 0, slowApplyMs, onSlowApply }: NodeStatsOptions = {}) {
+    this.#nowMs = nowMs;
+    this.apply = new ApplyStats(slowApplyMs, onSlowApply);
+  }
+
+  /** Runs a task and observes the seconds that it took, unless it failed. */
+  async timed<T>(seconds: Distribution, task: () => Promise<T>): Promise<T> {
+    const stop = this.start(seconds);
+    const result = await task();
+    stop();
+    return result;
+  }
+
+  /** Begins to measure; the result ends it and observes the seconds. */
+  start(seconds: Distribution): () => void {
+    const startMs = this.#nowMs();
+    return () => {
+      seconds.observe((this.#nowMs() - startMs) / 1000);
+    };
+  }
+
+  /** The same for a response to a watcher with so many events. */
+  startSending(events: number): () => void {
+    const { eventsSeconds, perEventSeconds, controlSeconds } = this.watchSending;
+    if (events === 0) return this.start(controlSeconds);
+    const startMs = this.#nowMs();
+    return () => {
+      const seconds = (this.#nowMs() - startMs) / 1000;
+      eventsSeconds.observe(seconds);
+      perEventSeconds.observe(seconds / events);
+    };
+  }
+
+  onFacts(facts: readonly Fact[]): void {
+    for (const fact of facts) {
+      if (fact.kind === "lease-granted") {
+        this.leases.granted++;
+        this.leases.ttlSeconds.observe(fact.ttlSeconds);
+      } else if (fact.kind === "lease-revoked") this.leases.revoked++;
+    }
+  }
+
+  onHealth(isHealthy: boolean): void {
+    if (isHealthy) this.health.successes++;
+    else this.health.failures++;
+  }
+
+  onCheck(probe: string, name: string, isHealthy: boolean): void {
+    const { checks } = this.health;
+    const key = `${probe}/${name}`;
+    const check = checks.get(key) ?? { probe, name, isHealthy, successes: 0, failures: 0 };
+    checks.set(key, check);
+    check.isHealthy = isHealthy;
+    if (isHealthy) check.successes++;
+    else check.failures++;
+  }
+}
+
+/** What one check of one probe has found. */
+export interface HealthCheckStats {
+  readonly probe: string;
+  readonly name: string;
+  isHealthy: boolean;
+  successes: number;
+  failures: number;
+}

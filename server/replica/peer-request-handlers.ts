@@ -1,0 +1,64 @@
+import { DomainError } from "../base/domain-error.ts";
+import type { NodeId } from "../base/ids.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
+import type { RemoteMember } from "../ports/network.ts";
+import type { PeerRequestHandlers } from "../ports/peer-handlers.ts";
+import type { Replica } from "../data-dir/replica.ts";
+import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
+import type { Hashing } from "./integrity/hashing.ts";
+import type { LeaseExpiry } from "./lease-expiry.ts";
+import type { MemberChanges } from "./members/member-changes.ts";
+
+export interface PeerRequestHandlersOptions {
+  readonly replica: Replica;
+  readonly hashing: Hashing;
+  readonly failureCheck: ApplyFailureCheck;
+  /** Who the members are before the log tells it. */
+  readonly initialMembers: readonly RemoteMember[];
+  /** These ask the peers themselves, so they are there a little later. */
+  readonly leases: () => LeaseExpiry;
+  readonly changes: () => MemberChanges;
+  readonly linearizable: () => Promise<void>;
+}
+
+/** What the replicated state answers to peers. */
+export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): PeerRequestHandlers {
+  const { replica } = options;
+  const membership = () => replica.machine.membership;
+  return {
+    members: async () => currentMembers(options),
+    version: async () => ({
+      etcdserver: replica.machine.compatibility.version,
+      etcdcluster: membership().clusterVersion ?? "not_decided",
+      storage: replica.machine.storageVersion.detected ?? "unknown",
+      kvorum: KVORUM_VERSION,
+    }),
+    async downgradeEnabled() {
+      await options.linearizable();
+      return membership().downgrade.isEnabled;
+    },
+    renewLease: (id, context) => options.leases().renewAsLeader(id, context),
+    leaseTimeToLive: (id, keys) => options.leases().timeToLiveAsLeader(id, keys),
+    async promote(id: NodeId, context) {
+      await options.changes().promote(id, context);
+      return currentMembers(options);
+    },
+    entryOutcome: async (index) => options.failureCheck.reportOutcome(index),
+    async hashKv(revision) {
+      const { mvcc } = replica.machine;
+      if (revision > mvcc.currentRevision) throw new DomainError("future-revision");
+      const result = await options.hashing.hashKv(revision);
+      return {
+        revision: mvcc.currentRevision,
+        hash: result.hash,
+        compactRevision: result.compactRevision,
+        hashRevision: result.revision,
+      };
+    },
+  };
+}
+
+function currentMembers({ replica, initialMembers }: PeerRequestHandlersOptions): readonly RemoteMember[] {
+  const { members } = replica.machine.membership;
+  return members.length > 0 ? members : initialMembers;
+}

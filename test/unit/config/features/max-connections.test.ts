@@ -1,0 +1,12 @@
+import { expect, test } from "vitest";
+import { computeMaxConnections } from "../../../../server/config/features/max-connections.ts";
+
+test.each([
+  [256, { clientConnections: 99, peerConnections: 25 }],
+  [400, { clientConnections: 200, peerConnections: 40 }],
+  [1024, { clientConnections: 637, peerConnections: 102 }],
+  [1_048_576, { clientConnections: 837_756, peerConnections: 1024 }],
+  [64, { clientConnections: 16, peerConnections: 16 }],
+])("of %i open files clients and peers have their shares, and the log and the store the rest", (max, shares) => {
+  expect(computeMaxConnections(max)).toEqual(shares);
+});

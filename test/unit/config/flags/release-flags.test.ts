@@ -1,0 +1,132 @@
+import { describe, expect, test } from "vitest";
+import { must } from "../../../../server/base/assert.ts";
+import { ALIASES, aliasReplacement } from "../../../../server/config/flags/aliases.ts";
+import { loadConfig } from "../../../../server/config/load-config.ts";
+import type { Option } from "../../../../server/config/flags/option.ts";
+import { ALL_FLAGS, findFlag } from "../../../../server/config/flags/options.ts";
+import type { FlagRow } from "../../../support/flag-row.ts";
+
+function load(release: string, flags: string, env: Record<string, string> = {}) {
+  return loadConfig({ args: [`--compatibility=${release}`, ...flags.split(" ")], env, readFile: () => "" });
+}
+
+const RUNS = { kind: "run" };
+const USAGE = { kind: "refused", exitCode: 2 };
+
+function saying(words: string): object {
+  return { kind: "refused", message: expect.stringContaining(words) };
+}
+
+function warningWith(words: string): unknown {
+  return expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining(words) })]);
+}
+
+type Case = readonly [flags: string, older: object, newer: object];
+
+/** The compiler refuses a difference without a case. */
+const BY_ROW: Readonly<Record<FlagRow, Case>> = {
+  removedFlags: ["--discovery-proxy=http://a:1", RUNS, { ...USAGE, ...saying("removed with --compatibility=3.7") }],
+  refusesBothNames: [
+    "--watch-progress-notify-interval=7s --experimental-watch-progress-notify-interval=5s",
+    saying("at the same time"),
+    { config: { watchProgressNotifyIntervalMs: 7000 }, warnings: warningWith("is ignored, because") },
+  ],
+  bootstrapFlags: [
+    "--initial-cluster=default=http://localhost:2380 --discovery-srv=a",
+    saying('Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'),
+    saying('Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"'),
+  ],
+  unknownGates: [
+    "--feature-gates=PriorityRequest=true",
+    USAGE,
+    { config: { featureGates: { PriorityRequest: true } } },
+  ],
+  advertisesSockets: ["--advertise-client-urls=unix:///run/etcd.sock", { kind: "refused" }, RUNS],
+};
+
+test.each<Case>([
+  ...Object.values(BY_ROW),
+  ["--version", { version: "3.6.16" }, { version: "3.7.4" }],
+  [
+    "--name=default",
+    { config: { featureGates: { FastLeaseKeepAlive: false } } },
+    { config: { featureGates: { FastLeaseKeepAlive: true } } },
+  ],
+  [
+    "--advertise-client-urls=http://:1",
+    saying('must be "host:port" (unexpected empty host'),
+    saying(
+      'must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (unexpected empty host',
+    ),
+  ],
+  ["--compatibility=3.5", USAGE, USAGE],
+])("%s as 3.6 and as 3.7", (flags, older, newer) => {
+  expect([load("3.6", flags), load("3.7", flags)]).toMatchObject([older, newer]);
+});
+
+function isRemoved({ name, default: value }: Option): boolean {
+  const loaded = load("3.7", `--${name}=${value}`);
+  return loaded.kind === "refused" && loaded.message.includes("not defined");
+}
+
+test("3.7 has two flags less", () => {
+  expect(ALL_FLAGS.filter(isRemoved).map(({ name }) => name)).toEqual(["discovery", "discovery-proxy"]);
+});
+
+test("a removed flag in the environment is ignored with a warning", () => {
+  expect(load("3.7", "--name=default", { ETCD_DISCOVERY: "http://a:1/t" })).toMatchObject({
+    config: { discovery: undefined },
+    warnings: warningWith("is ignored"),
+  });
+});
+
+describe.each(["3.6", "3.7"])("as %s, an experimental flag", (release) => {
+  const expected = {
+    config: { watchProgressNotifyIntervalMs: 5000, featureGates: { InitialCorruptCheck: true } },
+    warnings: warningWith("--watch-progress-notify-interval"),
+  };
+
+  test("works on the command line, as kubeadm passes it", () => {
+    const flags = "--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s";
+    expect(load(release, flags)).toMatchObject(expected);
+  });
+
+  test("works in the environment", () => {
+    const env = {
+      ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true",
+      ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL: "5s",
+    };
+    expect(load(release, "--name=default", env)).toMatchObject(expected);
+  });
+
+  test("works in a configuration file", () => {
+    const file = "experimental-initial-corrupt-check: true\nexperimental-watch-progress-notify-interval: 5s";
+    const args = [`--compatibility=${release}`, "--config-file=f"];
+    expect(loadConfig({ args, env: {}, readFile: () => file })).toMatchObject(expected);
+  });
+
+  test.each(ALIASES)("warns with the new name of $name", (alias) => {
+    const value = must(findFlag(alias.name)).default;
+    expect(load(release, `--${alias.name}=${value}`)).toMatchObject({
+      warnings: warningWith(`Use '${aliasReplacement(alias, value)}'`),
+    });
+  });
+});
+
+test("in 3.7 a feature gate wins over its own experimental flag only", () => {
+  const flags =
+    "--experimental-initial-corrupt-check --experimental-enable-lease-checkpoint " +
+    "--feature-gates=InitialCorruptCheck=false,LeaseCheckpointPersist=true";
+  expect(load("3.7", flags)).toMatchObject({
+    config: { featureGates: { InitialCorruptCheck: false, LeaseCheckpoint: true, LeaseCheckpointPersist: true } },
+  });
+});
+
+test.each([
+  [[], {}, "3.7.4"],
+  [["--compatibility=3.6"], {}, "3.6.16"],
+  [[], { ETCD_COMPATIBILITY: "3.6" }, "3.6.16"],
+])("beside a configuration file, %j and %j give %s", (flags, env, version) => {
+  const loaded = loadConfig({ args: ["--config-file=f", ...flags], env, readFile: () => "name: a" });
+  expect(loaded).toMatchObject({ config: { compatibility: { version } } });
+});

@@ -1,0 +1,49 @@
+import { expect, test } from "vitest";
+import { mergeMessages } from "../../../server/consensus/merge-messages.ts";
+import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
+import { makeMessage } from "../../../server/raft/make-message.ts";
+
+/** Entries after `index`, up to `last`. */
+function append(to: bigint, index: number, last: number, commit: number, { term = 1, bytes = 1 } = {}): Message {
+  const data = new Uint8Array(bytes);
+  const entries = Array.from({ length: last - index }, (_, i) => ({
+    type: 0 as const,
+    term,
+    index: index + 1 + i,
+    data,
+  }));
+  return makeMessage({ type: MessageType.App, to, term, logTerm: term, index, entries, commit });
+}
+
+function ack(index: number, { term = 1, reject = false } = {}): Message {
+  return makeMessage({ type: MessageType.AppResp, to: 1n, term, index, reject });
+}
+
+const heartbeat = makeMessage({ type: MessageType.Heartbeat, to: 2n, term: 1 });
+
+test.each<[string, Message[], Message[]]>([
+  ["a commit and the entries after it", [append(2n, 5, 5, 4), append(2n, 5, 7, 5)], [append(2n, 5, 7, 5)]],
+  ["entries and the commit after them", [append(2n, 5, 7, 4), append(2n, 7, 7, 5)], [append(2n, 5, 7, 5)]],
+  [
+    "entries for two followers in turn",
+    [append(2n, 5, 6, 4), append(3n, 5, 6, 4), append(2n, 6, 8, 5), append(3n, 6, 8, 5)],
+    [append(2n, 5, 8, 5), append(3n, 5, 8, 5)],
+  ],
+  ["acknowledgements", [ack(5), ack(5), ack(8)], [ack(8)]],
+])("joined: %s", (_, messages, expected) => {
+  expect(mergeMessages(messages)).toEqual(expected);
+});
+
+test.each<[string, Message[]]>([
+  ["appends with a gap", [append(2n, 5, 6, 4), append(2n, 7, 8, 4)]],
+  ["an append that goes back", [append(2n, 5, 8, 4), append(2n, 5, 6, 4)]],
+  ["appends of two terms", [append(2n, 5, 6, 4), append(2n, 6, 7, 4, { term: 2 })]],
+  ["large appends", [append(2n, 5, 6, 4, { bytes: 40_000 }), append(2n, 6, 7, 4, { bytes: 40_000 })]],
+  ["appends with something between them", [append(2n, 5, 6, 4), heartbeat, append(2n, 6, 7, 4)]],
+  ["a rejection", [ack(5), ack(6, { reject: true }), ack(7)]],
+  ["an acknowledgement of less", [ack(8), ack(5)]],
+  ["acknowledgements of two terms", [ack(5), ack(8, { term: 2 })]],
+  ["heartbeats", [heartbeat, heartbeat]],
+])("left as they are: %s", (_, messages) => {
+  expect(mergeMessages(messages)).toEqual(messages);
+});

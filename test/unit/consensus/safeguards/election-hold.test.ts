@@ -1,0 +1,61 @@
+import { expect, test, vi } from "vitest";
+import type { NodeId } from "../../../../server/base/ids.ts";
+import { ElectionHold } from "../../../../server/consensus/safeguards/election-hold.ts";
+import { MessageType } from "../../../../server/proto/raft-message.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { silentLogger } from "../../../support/peer-member.ts";
+
+/** A member that has started just now; `claimants`: those in its mark. */
+function started(reporters: readonly NodeId[] | undefined) {
+  const clock = new ManualClock();
+  const warn = vi.fn<(message: string) => void>();
+  const world = { hasHadLeader: false };
+  const electionHold = new ElectionHold({
+    clock,
+    logger: { ...silentLogger, warn },
+    pastRemoval: reporters && { reporters, advice: "ask a person" },
+    hasHadLeader: () => world.hasHadLeader,
+  });
+  clock.every(100, () => {
+    electionHold.tick();
+  });
+  return { clock, warn, world, electionHold };
+}
+
+const HOUR_MS = 3_600_000;
+
+test.each<[string, readonly NodeId[] | undefined, boolean, number, boolean]>([
+  ["has no mark", undefined, false, 0, false],
+  ["was removed, whoever talks to it", [2n], false, HOUR_MS, true],
+  ["has a leader, whom others have elected", [2n], true, 100, false],
+  ["has a mark that somebody has damaged", [], false, HOUR_MS, true],
+  ["has such a mark, and a leader", [], true, 100, false],
+])("a member that %s", (_, claimants, hasHadLeader, afterMs, isOn) => {
+  const { clock, world, electionHold } = started(claimants);
+  world.hasHadLeader = hasHadLeader;
+  clock.advance(afterMs);
+  expect(electionHold.isActive).toBe(isOn);
+  for (const type of [MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]) {
+    expect(electionHold.shouldDrop(type)).toBe(isOn);
+  }
+  for (const type of [MessageType.App, MessageType.Heartbeat, MessageType.Snap]) {
+    expect(electionHold.shouldDrop(type), "it can be led").toBe(false);
+  }
+});
+
+test("a member that ends elects nobody any more, though it has a leader", () => {
+  const { clock, world, electionHold } = started(undefined);
+  world.hasHadLeader = true;
+  electionHold.holdUntilExit();
+  clock.advance(HOUR_MS);
+  expect(electionHold.isActive).toBe(true);
+});
+
+test("the log says what is waited for and what to do, once a minute", () => {
+  const { clock, warn } = started([2n]);
+  clock.advance(4900);
+  expect(warn).not.toHaveBeenCalled();
+  clock.advance(10 * 60_000);
+  expect(warn).toHaveBeenCalledTimes(10);
+  expect(warn.mock.lastCall?.[0]).toContain("until they are reachable again: ask a person");
+});

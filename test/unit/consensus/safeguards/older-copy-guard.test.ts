@@ -1,0 +1,148 @@
+import { expect, test } from "vitest";
+import type { NodeId } from "../../../../server/base/ids.ts";
+import { OlderCopyGuard } from "../../../../server/consensus/safeguards/older-copy-guard.ts";
+import { MessageType } from "../../../../server/proto/raft-message.ts";
+import { makeMessage } from "../../../../server/raft/make-message.ts";
+import { emptyLog, silentLogger } from "../../../support/peer-member.ts";
+import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
+
+const WITNESS = 9n;
+
+/** Voters of which 1 alone has a write, and of which some are told that they had more. */
+function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
+  const group = new RawNodeGroup({ voters }, { preVote });
+  const removed = new Set<NodeId>();
+  const guards = new Map<NodeId, OlderCopyGuard>();
+  const run = (without: readonly NodeId[]): readonly NodeId[] => {
+    group.cutOff.clear();
+    for (const id of without) group.cutOff.add(id);
+    for (let tick = 0; tick < 300; tick++) {
+      for (const guard of guards.values()) guard.tick();
+      for (const id of voters) if (guards.get(id)?.mayCampaign ?? true) group.tick(id, 1);
+      group.settle();
+    }
+    return voters.filter((id) => group.node(id).basicStatus().role === "leader");
+  };
+  if (voters.length > 1) {
+    group.elect(1n).propose([bytes("acknowledged")]);
+    run(voters);
+  }
+  const failures: unknown[] = [];
+  const members = { isKnown: (id: NodeId) => voters.includes(id), isRemoved: (id: NodeId) => removed.has(id) };
+  for (const id of copies) {
+    const guard = new OlderCopyGuard({
+      members,
+      onFailure: (error) => void failures.push(error),
+      raft: group.node(id),
+      logId: group.storages.get(id)!,
+      logger: silentLogger,
+    });
+    guard.onRecordedIndex(WITNESS, 100);
+    guards.set(id, guard);
+  }
+  group.isDropped = (message) => guards.get(message.to)?.shouldDrop(message) ?? false;
+  return { group, guards, removed, failures, run };
+}
+
+test.each([
+  ["one of three", [1n, 2n, 3n], [2n], true],
+  ["one of three, without pre-vote", [1n, 2n, 3n], [2n], false],
+  ["all three", [1n, 2n, 3n], [1n, 2n, 3n], true],
+  ["one of two", [1n, 2n], [2n], true],
+  ["two of five", [1n, 2n, 3n, 4n, 5n], [2n, 3n], true],
+])(
+  "older copies elect nobody without the newest log, and count again once they have it: %s",
+  (_, voters, copies, preVote) => {
+    const { group, guards, run } = rolledBack(voters, copies, preVote);
+    expect(run([1n])).toEqual([]);
+    expect(guards.get(2n)?.appliedIndexToReport()).toBe(0);
+    expect(run([])).toEqual([1n]);
+    for (const id of voters) expect(group.applied.get(id)).toEqual(["acknowledged"]);
+    expect(guards.get(2n)?.appliedIndexToReport()).toBe(4);
+    expect(run([1n])).toHaveLength(voters.length > 2 ? 1 : 0);
+  },
+);
+
+test("a copy of a lone voter does not lead before those who know better are removed", () => {
+  const { removed, run } = rolledBack([1n], [1n]);
+  expect(run([])).toEqual([]);
+  removed.add(WITNESS);
+  expect(run([])).toEqual([1n]);
+});
+
+test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
+  const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
+  expect(run([3n])).toEqual([]);
+  guards.get(2n)?.onFirstContact(3n, { ...emptyLog.end(), index: 2, term: 2 });
+  expect(run([3n])).toEqual([1n]);
+});
+
+test.each([
+  ["has been removed since", { appliedIndex: 3, voters: [1n, 2n] }, [1n]],
+  ["is one still", { appliedIndex: 3, voters: [1n, 2n, 3n] }, []],
+  ["had not joined yet", { appliedIndex: 1, voters: [1n, 2n] }, []],
+  ["is not spoken of", { appliedIndex: 3, voters: [] }, []],
+])("a copy waits for a voter that is away, unless a peer has applied its removal: one that %s", (_, said, leaders) => {
+  const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
+  guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...said });
+  expect(run([3n])).toEqual(leaders);
+});
+
+test("a copy has not caught up while its leader has committed more", () => {
+  const { group, guards } = rolledBack([1n, 2n], [2n]);
+  const guard = guards.get(2n)!;
+  group.cutOff.clear();
+  group.elect(1n);
+  const told = (commit: number): number => {
+    guard.shouldDrop(makeMessage({ type: MessageType.App, to: 2n, commit }));
+    guard.tick();
+    return guard.appliedIndexToReport();
+  };
+  expect([told(50), told(4)]).toEqual([0, 4]);
+});
+
+test("another request contradicts a log only under the same index and term", () => {
+  const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
+  const end = guard.end();
+  const changes = [
+    {},
+    { fingerfingerprint: 1 },
+    { fingerprint: 0 },
+    { fingerfingerprint: 1, term: 9 },
+    { fingerfingerprint: 1, index: 9 },
+  ];
+  expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
+});
+
+test("a leader takes back the heartbeat that would end a follower on an older copy", () => {
+  const { group, guards, run } = rolledBack([1n, 2n], [1n]);
+  run([]);
+  group.tick(1n, 1);
+  expect([4, 2].map((index) => guards.get(1n)?.onFirstContact(2n, { ...emptyLog.end(), index, term: 2 }))).toEqual([
+    false,
+    true,
+  ]);
+  group.tick(1n, 1);
+  expect(group.node(1n).ready().messages).toMatchObject([{ type: MessageType.Heartbeat, commit: 0 }]);
+});
+
+test("another term contradicts a log only where both have committed", () => {
+  const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
+  expect([2, 3].map((appliedIndex) => guard.contradicts({ ...guard.end(), appliedIndex, appliedTerm: 9 }))).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test("a copy that has elected itself alone ends when a member calls that it has never known", () => {
+  const { guards, removed, failures, run } = rolledBack([1n], [1n]);
+  removed.add(WITNESS);
+  run([]);
+  for (const [by, applied] of [
+    [WITNESS, 100],
+    [7n, 0],
+    [8n, 1],
+  ] as const)
+    guards.get(1n)?.onRecordedIndex(by, applied);
+  expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has since joined") }]);
+});

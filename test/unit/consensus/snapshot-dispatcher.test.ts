@@ -1,0 +1,50 @@
+import { expect, test, vi } from "vitest";
+import { SnapshotDispatcher } from "../../../server/consensus/snapshot-dispatcher.ts";
+import type { OfferedSnapshot } from "../../../server/ports/log.ts";
+import type { SnapshotBody } from "../../../server/ports/network.ts";
+import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
+import { makeMessage } from "../../../server/raft/make-message.ts";
+
+const confState = { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+
+function wish(term: number): Message {
+  return makeMessage({ type: MessageType.Snap, to: 2n, from: 1n, term });
+}
+
+function sendingWith(offered: OfferedSnapshot | undefined) {
+  const reportSnapshot = vi.fn();
+  const sent: { readonly message: Message; readonly body: SnapshotBody }[] = [];
+  const sending = new SnapshotDispatcher({
+    raft: { reportSnapshot, status: () => ({ progress: new Map() }) as never },
+    log: { firstIndex: () => 5 },
+    retention: { hold: () => ({ isSending: true, sizeBytes: 0 }) },
+    network: { sendSnapshot: (message, body) => void sent.push({ message, body }) },
+    client: { offerSnapshot: () => Promise.resolve(offered) },
+    onStepped: () => undefined,
+  });
+  return { sending, sent, reportSnapshot };
+}
+
+test("a database that is not there counts as not delivered", async () => {
+  const { sending, sent, reportSnapshot } = sendingWith(undefined);
+  await sending.send(wish(2));
+  expect(sent).toEqual([]);
+  expect(reportSnapshot).toHaveBeenCalledWith(2n, false);
+});
+
+test("a follower is sent one database at a time, also by a leader who is elected again meanwhile", async () => {
+  const { sending, sent } = sendingWith({
+    metadata: { index: 9, term: 2, confState },
+    data: undefined,
+    sizeBytes: 1,
+    read: async function* () {},
+    release: () => Promise.resolve(),
+  });
+  await sending.send(wish(2));
+  await sending.send(wish(4));
+  expect(sent).toHaveLength(1);
+  expect(sent[0]?.message).toMatchObject({ index: 4, snapshot: { metadata: { index: 9 } } });
+  await sent[0]?.body.release();
+  await sending.send(wish(4));
+  expect(sent).toHaveLength(2);
+});

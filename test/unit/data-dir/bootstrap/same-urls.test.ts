@@ -1,0 +1,73 @@
+import { expect, test } from "vitest";
+import { sameUrlsByAddress } from "../../../../server/data-dir/bootstrap/same-urls.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { silentLogger as logger } from "../../../support/peer-member.ts";
+
+const ADDRESSES: Readonly<Record<string, string>> = {
+  vm: "127.0.0.1",
+  "127.0.0.1": "127.0.0.1",
+  six: "::1",
+  "::1": "::1",
+};
+
+async function resolveHost(host: string): Promise<string> {
+  const address = ADDRESSES[host];
+  if (address === undefined) throw new Error(`getaddrinfo ENOTFOUND ${host}`);
+  return address;
+}
+
+/** Lets seconds pass, with all that happens in each. */
+async function pass(clock: ManualClock, seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    await new Promise(setImmediate);
+    clock.advance(1000);
+  }
+  await new Promise(setImmediate);
+}
+
+test.each([
+  ["http://a:1", "http://a:1", true],
+  ["http://a:1,http://b:1", "http://b:1,http://a:1", true],
+  ["http://a:1,http://b:1", "http://a:1", false],
+  ["http://vm:1", "http://127.0.0.1:1", true],
+  ["http://VM:1", "http://localhost:1", true],
+  ["http://six:1", "http://[::1]:1", true],
+  ["http://[::0001]:1", "http://[::1]:1", true],
+  ["http://[::0001]:1", "http://[::1]:2", false],
+  ["http://vm:1", "http://127.0.0.1:2", false],
+  ["http://vm:1", "https://127.0.0.1:1", false],
+  ["http://vm:1/a", "http://127.0.0.1:1/b", false],
+  ["http://vm:1", "http://six:1", false],
+  ["http://vm:1,http://six:2", "http://[::1]:2,http://127.0.0.1:1", true],
+  ["http://vm:1,http://six:2", "http://[::1]:1,http://127.0.0.1:2", false],
+  ["unix://vm:1", "unix://127.0.0.1:1", false],
+])("%s and %s lead to the same places: %s", async (a, b, isSame) => {
+  const sameUrls = sameUrlsByAddress({ resolveHost, clock: new ManualClock(), logger });
+  expect(await sameUrls(a.split(","), b.split(","))).toBe(isSame);
+});
+
+test("a name without an address is asked for again, until it has one", async () => {
+  const clock = new ManualClock();
+  let asked = 0;
+  const late = async (host: string): Promise<string> => {
+    asked += 1;
+    return resolveHost(asked < 4 ? "nobody" : host);
+  };
+  const isSame = sameUrlsByAddress({ resolveHost: late, clock, logger })(["http://vm:1"], ["http://localhost:1"]);
+  await pass(clock, 3);
+  expect(await isSame).toBe(true);
+});
+
+test.each([
+  ["has no address", resolveHost],
+  ["is never answered for", () => new Promise<string>(() => {})],
+])("a name that %s is like no other after 30 s, and nobody waits longer", async (_what, ask) => {
+  const clock = new ManualClock();
+  const sameUrls = sameUrlsByAddress({ resolveHost: ask, clock, logger });
+  const answers: boolean[] = [];
+  void sameUrls(["http://nobody:1"], ["http://localhost:1"]).then((isSame) => answers.push(isSame));
+  await pass(clock, 29);
+  expect(answers).toEqual([]);
+  await pass(clock, 2);
+  expect(answers).toEqual([false]);
+});

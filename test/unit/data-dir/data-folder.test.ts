@@ -1,0 +1,77 @@
+import { describe, expect, test } from "vitest";
+import { dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/data-dir/data-folder.ts";
+import { readSmallFile, writeDurableFile } from "../../../server/data-dir/durable-file.ts";
+import { SimulatedDisk } from "../../support/simulated-disk.ts";
+
+describe("the data folder", () => {
+  test("is still there after a power cut, with every folder above it", async () => {
+    const disk = new SimulatedDisk();
+    await prepareDataFolder(disk, dataFolder("/var/lib/kvorum/data", "/fast/logs/wal"));
+    const after = disk.cutPower();
+    expect(await after.exists("/var/lib/kvorum/data/member/format")).toBe(true);
+    expect(await after.exists("/fast/logs")).toBe(true);
+  });
+
+  test("is made durable by a second start if the first one ended before that", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member");
+    await prepareDataFolder(disk, dataFolder("/data", undefined));
+    expect(await disk.cutPower().exists("/data/member/format")).toBe(true);
+  });
+
+  test("of a newer release is refused", async () => {
+    const disk = new SimulatedDisk();
+    const folder = dataFolder("/data", undefined);
+    await prepareDataFolder(disk, folder);
+    const file = await disk.open("/data/member/format", "write");
+    await file.write([Buffer.from("2\n")], 0);
+    await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
+  });
+
+  test("of etcd is refused", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member/snap");
+    await disk.open("/data/member/snap/db", "create");
+    await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("written by etcd");
+  });
+
+  test("has a directory in the place of etcd's database, also after a power cut", async () => {
+    const disk = new SimulatedDisk();
+    await prepareDataFolder(disk, dataFolder("/data", undefined));
+    expect(await disk.cutPower().list("/data/member/snap/db")).toEqual(["README"]);
+  });
+
+  test("of an older release gets that directory and keeps its format", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member");
+    await writeDurableFile(disk, "/data/member/format", "1\n");
+    await prepareDataFolder(disk, dataFolder("/data", undefined));
+    expect(await disk.list("/data/member/snap/db")).toEqual(["README"]);
+    expect(await readSmallFile(disk, "/data/member/format")).toBe("1\n");
+  });
+
+  test("of an older release is refused once etcd has written to it", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member/snap");
+    await writeDurableFile(disk, "/data/member/format", "1\n");
+    await disk.open("/data/member/snap/db", "create");
+    await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("etcd has written to it");
+  });
+
+  test("with an unfinished restore is refused", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member.restoring/snap");
+    await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow(/restore .* Run .* again/);
+  });
+
+  test("is tidied of what members leave, and of nothing else", async () => {
+    const disk = new SimulatedDisk();
+    const folder = dataFolder("/data", "/data/member/snap");
+    for (const path of ["store-first", "store-000000000000000a-0"]) await disk.makeFolder(`/data/member/snap/${path}`);
+    for (const name of ["000000000000000a-0.snap.db", "0-0.wal"]) {
+      await disk.open(`/data/member/snap/${name}`, "create");
+    }
+    await removeLeftovers(disk, folder, "");
+    expect(await disk.list(folder.snapshots)).toEqual(["0-0.wal"]);
+  });
+});

@@ -1,0 +1,116 @@
+import type { OwnerFile } from "../../../server/data-dir/permits/owner-file.ts";
+import type { AdoptPermit, JoinPermit, Permit } from "../../../server/data-dir/permits/permit.ts";
+import type { RestoredMarker } from "../../../server/data-dir/restore/restored-marker.ts";
+import type { VolumeContents, VolumeFile } from "../../../server/data-dir/permits/volume-verdict.ts";
+
+/** The pod that all judgements are about, and members that it may have to do with. */
+export const TAKER = { clusterUid: "u", podName: "x-0", podUid: "p1", peerUrl: "http://x-0.x-peers:2380" };
+export const RAN_HERE = { selfId: 0xan, clusterId: 0xcn };
+const OTHER = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
+const OWN = { name: "x-0", peerUrls: [TAKER.peerUrl] };
+
+/** When the permits are offered: at once. */
+export const NOW_MS = Date.UTC(2026, 0, 1);
+
+const COMMON = { clusterUid: "u", podName: "x-0", podUid: "p1", token: "u", issuedAt: "2026-01-01T00:00:00Z" };
+export const NEW: Permit = { ...COMMON, mode: "New", initialCluster: [OWN] };
+const RESTORE: Permit = { ...COMMON, mode: "Restore", initialCluster: [OWN] };
+export const JOIN: JoinPermit = {
+  ...COMMON,
+  mode: "Join",
+  initialCluster: [OTHER, OWN],
+  memberId: 0xbn,
+  etcdClusterId: 0xcn,
+};
+
+export const ADOPT: AdoptPermit = {
+  ...COMMON,
+  mode: "Adopt",
+  initialCluster: [OWN],
+  memberId: RAN_HERE.selfId,
+  etcdClusterId: RAN_HERE.clusterId,
+  formerClusterUid: "v",
+};
+
+/** Permits by what they would make of the pod. */
+export const PERMITS: Readonly<Record<string, Permit>> = {
+  New: NEW,
+  Join: JOIN,
+  JoinOldId: { ...JOIN, memberId: RAN_HERE.selfId },
+  JoinElsewhere: { ...JOIN, etcdClusterId: 0xdn },
+  Restore: RESTORE,
+  Adopt: ADOPT,
+};
+
+/** The permit that started the member which ran here. */
+export const USED: Permit = { ...JOIN, memberId: RAN_HERE.selfId, issuedAt: "2025-01-01T00:00:00Z" };
+
+const owner = (content: OwnerFile): VolumeFile<OwnerFile> => ({ kind: "present", content });
+
+/** Owner files, as one finds them. */
+export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
+  none: { kind: "absent" },
+  damaged: { kind: "unreadable", reason: "it is no JSON object" },
+  "granted-new": owner({ state: "granted", permit: NEW }),
+  "granted-join": owner({ state: "granted", permit: JOIN }),
+  "granted-restore": owner({ state: "granted", permit: RESTORE }),
+  "granted-before": owner({ state: "granted", permit: { ...NEW, podUid: "p0" } }),
+  "granted-after-loss": owner({ state: "granted", permit: JOIN, before: RAN_HERE }),
+  started: owner({ state: "started", permit: USED, member: RAN_HERE }),
+  "started-before": owner({ state: "started", permit: { ...USED, podUid: "p0" }, member: RAN_HERE }),
+  "other-cluster": owner({ state: "granted", permit: { ...NEW, clusterUid: "v" } }),
+  "left-behind": owner({ state: "started", permit: { ...USED, clusterUid: "v" }, member: RAN_HERE }),
+  "left-learner": owner({ state: "granted", permit: { ...JOIN, clusterUid: "v", memberId: RAN_HERE.selfId } }),
+  "other-pod": owner({ state: "started", permit: { ...USED, podName: "x-1" }, member: RAN_HERE }),
+};
+
+export const DATA: readonly VolumeContents["data"][] = ["none", "partial", "whole"];
+
+/** What a restore has left beside the data. */
+export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {
+  none: { kind: "absent" },
+  ours: { kind: "present", content: { clusterUid: "u", backup: "nightly" } },
+  theirs: { kind: "present", content: { clusterUid: "v", backup: "nightly" } },
+  damaged: { kind: "unreadable", reason: "it names no clusterUid" },
+};
+
+/** What the letters of the table stand for: a part of the sentence that refuses the permit. */
+export const SENTENCES: Readonly<Record<string, string | undefined>> = {
+  "+": undefined,
+  F: "the volume is left untouched",
+  O: "which needs no permit",
+  S: "would create a second cluster",
+  B: "must not rejoin without its WAL",
+  E: "is for another cluster",
+  R: "holds no restored data",
+  T: "which a New permit would discard",
+  A: "does not belong to a member of another EtcdCluster",
+};
+
+/**
+ * Every volume, what becomes of it, and which permits it takes. `*` is anything, `|` is or; of several lines that fit the
+ * first one counts.
+ */
+export const TABLE = `
+owner               data          restored            becomes  New Join JoinOldId JoinElsewhere Restore Adopt
+none                none          none|ours           Empty    +   +    +         +             R       A
+none                whole         ours                Empty    T   +    +         +             +       A
+none                *             *                   Foreign  F   F    F         F             F       A
+damaged             *             *                   Foreign  F   F    F         F             F       A
+other-cluster       *             *                   Foreign  F   F    F         F             F       A
+left-behind|left-learner *       *                   Foreign  F   F    F         F             F       +
+other-pod           *             *                   Foreign  F   F    F         F             F       A
+granted-restore     whole         ours                begin    T   +    +         +             +       A
+granted-restore     *             *                   Granted  +   +    +         +             R       A
+granted-new         whole         ours                begin    T   +    +         +             +       A
+granted-new         *             *                   begin    +   +    +         +             R       A
+granted-join        whole         ours                begin    T   +    +         +             +       A
+granted-join        *             *                   begin    +   +    +         +             R       A
+granted-before      whole         ours                Granted  T   +    +         +             +       A
+granted-before      *             *                   Granted  +   +    +         +             R       A
+granted-after-loss  *             *                   begin    S   +    B         E             S       A
+started             whole         *                   serve    O   O    O         O             O       O
+started             none|partial  *                   Lost     S   +    B         E             S       A
+started-before      whole         *                   serve    O   O    O         O             O       O
+started-before      none|partial  *                   Lost     S   +    B         E             S       A
+`;

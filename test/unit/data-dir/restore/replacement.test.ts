@@ -1,0 +1,104 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { expect, test } from "vitest";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
+import type { Disk } from "../../../../server/ports/disk.ts";
+import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
+import { discardReplaced, finishReplacement, replaceData } from "../../../../server/data-dir/restore/replacement.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+function write(folder: string, names: readonly string[], content: string): void {
+  for (const name of names) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), content);
+  }
+}
+
+/** A volume with a member's data, and others beside them. */
+function volume(): string {
+  const root = tempFolder();
+  for (const name of ["lost+found", "lock"]) mkdirSync(join(root, name));
+  write(root, ["owner.json", "restored.json", "member/wal/0.wal"], "old");
+  write(join(root, "restoring.new"), ["restored.json", "member/wal/0.wal"], "new");
+  return root;
+}
+
+const namesIn = (folder: string): readonly string[] => readdirSync(folder).toSorted();
+const contentOf = (root: string, name: string): string => readFileSync(join(root, name), "utf8");
+
+function expectReplaced(root: string): void {
+  expect(namesIn(root)).toEqual(["former", "lock", "lost+found", "member", "restored.json"]);
+  expect(contentOf(root, "member/wal/0.wal")).toBe("new");
+  expect(namesIn(join(root, "former"))).toEqual(["member", "owner.json", "restored.json"]);
+  expect(contentOf(root, "former/member/wal/0.wal")).toBe("old");
+}
+
+test("new data take the place of the former ones, which lie aside until a member serves", async () => {
+  const root = volume();
+  const folder = dataFolder(root, undefined);
+  expect(await finishReplacement(nodeDisk, folder)).toBe(false);
+  await replaceData(nodeDisk, folder, { keepsFormer: true });
+  expectReplaced(root);
+  expect(await discardReplaced(nodeDisk, folder)).toBe(true);
+  expect(namesIn(root)).toEqual(["lock", "lost+found", "member", "restored.json"]);
+  expect(await discardReplaced(nodeDisk, folder)).toBe(false);
+});
+
+test.each([true, false])(
+  "data that have never served go, started or not, and the last that did stay aside",
+  async (keepsFormer) => {
+    const root = volume();
+    const folder = dataFolder(root, undefined);
+    await replaceData(nodeDisk, folder, { keepsFormer: true });
+    write(join(root, "restoring.new"), ["restored.json", "member/wal/0.wal"], "newer");
+    await replaceData(nodeDisk, folder, { keepsFormer });
+    expect(contentOf(root, "member/wal/0.wal")).toBe("newer");
+    expect(contentOf(root, "former/member/wal/0.wal")).toBe("old");
+  },
+);
+
+/** A disk that is gone at the n-th change of what lies directly in the volume, or in `former`. */
+function dyingDisk(root: string, at: number): { readonly disk: Disk; readonly hasDied: () => boolean } {
+  let changes = 0;
+  const change = (path: string): void => {
+    const isNear = dirname(path) === root || basename(dirname(path)) === "former";
+    if (isNear && ++changes >= at) throw new Error("the process is killed");
+  };
+  const disk: Disk = {
+    ...nodeDisk,
+    rename: async (from, to) => {
+      change(to);
+      await nodeDisk.rename(from, to);
+    },
+    remove: async (path) => {
+      change(path);
+      await nodeDisk.remove(path);
+    },
+    makeFolder: async (path) => {
+      change(path);
+      await nodeDisk.makeFolder(path);
+    },
+  };
+  return { disk, hasDied: () => changes >= at };
+}
+
+test("wherever the process is killed, the next one finds all as it was, or comes to the end", async () => {
+  const outcomes = { begun: 0, untouched: 0 };
+  for (let at = 1; ; at++) {
+    const root = volume();
+    const before = namesIn(root);
+    const folder = dataFolder(root, undefined);
+    const { disk, hasDied } = dyingDisk(root, at);
+    await replaceData(disk, folder, { keepsFormer: true }).catch(() => undefined);
+    if (!hasDied()) break;
+    if (await finishReplacement(nodeDisk, folder)) {
+      outcomes.begun++;
+      expectReplaced(root);
+    } else {
+      outcomes.untouched++;
+      expect(namesIn(root).filter((name) => name !== "replacing.json.new")).toEqual(before);
+    }
+  }
+  expect(outcomes.untouched).toBeGreaterThan(1);
+  expect(outcomes.begun).toBeGreaterThan(5);
+});

@@ -1,0 +1,172 @@
+import { describe, expect, test } from "vitest";
+import {
+  checkDataIdentity,
+  checkLogPositions,
+  type DataSurvey,
+  type FoundLog,
+  type FoundStore,
+} from "../../../../server/data-dir/safeguards/data-verdict.ts";
+import type { LogIdentity } from "../../../../server/data-dir/safeguards/identity-marker.ts";
+
+const identity: LogIdentity = { selfId: 1n, clusterId: 2n, logId: 3n };
+const contents: FoundLog["contents"] = {
+  selfId: 1n,
+  clusterId: 2n,
+  markers: [{ index: 0, term: 0, confState: undefined }],
+  hasBegun: true,
+  firstIndex: 0,
+  lastIndex: 20,
+  termAt: (index) => (index > 20 ? undefined : 5),
+};
+const log: FoundLog = { identity, contents };
+const storeMark = { ...identity, bornAt: 0, walFolder: "/logs/a" };
+const store: FoundStore = { folder: "/data/member/store-0", identity: storeMark, indexInName: 0 };
+const survey: DataSurvey = {
+  root: "/data",
+  isPrepared: true,
+  walFolder: "/wal",
+  log,
+  store,
+  logElsewhere: undefined,
+};
+const later = { index: 10, term: 5, confState: undefined };
+
+describe("what a start finds", () => {
+  test.each<[what: string, found: Partial<DataSurvey>, verdict: "begin" | "resume" | RegExp]>([
+    ["nothing", { log: undefined, store: undefined }, "begin"],
+    ["log and store of one member", {}, "resume"],
+    [
+      "a log that holds nothing, no store",
+      { store: undefined, log: { identity, contents: { ...contents, hasBegun: false } } },
+      "begin",
+    ],
+    [
+      "log and store of an earlier release",
+      { log: { contents, identity: undefined }, store: { ...store, identity: undefined } },
+      "resume",
+    ],
+    ["a log that has got its mark, a store that has not", { store: { ...store, identity: undefined } }, "resume"],
+    [
+      "a store without its log",
+      { log: undefined },
+      /has lost its WAL, which is not in \/wal: mount .* --wal-dir .* \(previously \/logs\/a\)\./,
+    ],
+    ["a store whose log is elsewhere", { log: undefined, logElsewhere: "/logs/a" }, /start with --wal-dir=\/logs\/a$/],
+    [
+      "a copy of a data dir without its log, which the other one still has",
+      { log: undefined, store: { ...store, identity: { ...storeMark, walFolder: "/other/member/wal" } } },
+      /has lost its WAL, which is not in \/wal: mount .* --wal-dir to its directory\./,
+    ],
+    [
+      "an earlier release's store without a log",
+      { log: undefined, store: { ...store, identity: undefined } },
+      /has lost its WAL/,
+    ],
+    [
+      "a log without its store",
+      { store: undefined },
+      /belongs to member 1 of cluster 2, but its store is missing: mount/,
+    ],
+    [
+      "an earlier release's whole log without a store",
+      { store: undefined, log: { contents, identity: undefined } },
+      "resume",
+    ],
+    [
+      "a log without a mark beside a data dir that nobody has used",
+      { isPrepared: false, store: undefined, log: { contents, identity: undefined } },
+      /the WAL in \/wal belongs to etcd or/,
+    ],
+    [
+      "an earlier release's log from a snapshot on, without a store",
+      { store: undefined, log: { identity: undefined, contents: { ...contents, markers: [later] } } },
+      /its store is missing/,
+    ],
+    [
+      "another member's store",
+      { store: { ...store, identity: { ...storeMark, selfId: 9n } } },
+      /member 9 .* member 1 .* its own/,
+    ],
+    [
+      "another cluster's store",
+      { store: { ...store, identity: { ...storeMark, clusterId: 9n } } },
+      /cluster 9, but the WAL/,
+    ],
+    [
+      "another log of the same member",
+      { log: { contents, identity: { ...identity, logId: 9n } } },
+      /does not belong to the store/,
+    ],
+    [
+      "a log without a mark beside a store with one",
+      { log: { contents, identity: undefined } },
+      /does not belong to the store/,
+    ],
+    [
+      "a log with another member's mark",
+      { log: { contents, identity: { ...identity, selfId: 9n } } },
+      /its marker file names member 9/,
+    ],
+  ])("%s", (_, found, verdict) => {
+    const judged = checkDataIdentity({ ...survey, ...found });
+    if (typeof verdict === "string") expect(judged.kind).toBe(verdict);
+    else expect(judged).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
+  });
+
+  const installed = { ...store, identity: { ...storeMark, bornAt: 30 } };
+  const released = { ...contents, firstIndex: 10, markers: [later] };
+  test.each<
+    [what: string, of: FoundLog["contents"], FoundStore, index: number, term: number, verdict: string | RegExp]
+  >([
+    ["a store within its log", contents, store, 15, 5, "fits"],
+    ["an empty store beside a whole log", contents, store, 0, 0, "fits"],
+    ["a store at the marker where its log begins", released, store, 10, 5, "fits"],
+    ["a snapshot's store of which the log does not know yet", contents, installed, 30, 6, "installed"],
+    [
+      "a snapshot's store over entries that were never committed",
+      contents,
+      { ...installed, identity: { ...storeMark, bornAt: 15 } },
+      15,
+      6,
+      "installed",
+    ],
+    [
+      "the same of an earlier release",
+      contents,
+      { ...store, identity: undefined, indexInName: 30 },
+      30,
+      6,
+      "installed",
+    ],
+    [
+      "a store that ends before its log begins",
+      released,
+      store,
+      9,
+      5,
+      /the store .* ends at entry 9, before .* older copy/,
+    ],
+    [
+      "an empty store beside a log that goes on from a snapshot",
+      { ...contents, markers: [...contents.markers, later] },
+      store,
+      0,
+      0,
+      /older copy/,
+    ],
+    [
+      "a log that ends before its store",
+      contents,
+      store,
+      21,
+      5,
+      /the WAL ends at entry 20, .* at entry 21, so the WAL is an older copy/,
+    ],
+    ["the same after a snapshot that the log knew of", contents, installed, 31, 6, /the WAL is an older copy/],
+    ["log and store with different entries", contents, store, 15, 4, /term 5 in the WAL and term 4 in the store/],
+  ])("%s", (_, found, place, index, term, verdict) => {
+    const judged = checkLogPositions({ identity, contents: found }, place, { index, term });
+    if (typeof verdict === "string") expect(judged.kind).toBe(verdict);
+    else expect(judged).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
+  });
+});

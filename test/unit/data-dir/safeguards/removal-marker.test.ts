@@ -1,0 +1,113 @@
+import { expect, test } from "vitest";
+import { NO_NODE } from "../../../../server/base/ids.ts";
+import { RemovalMarker } from "../../../../server/data-dir/safeguards/removal-marker.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { silentLogger } from "../../../support/peer-member.ts";
+import { SimulatedDisk } from "../../../support/simulated-disk.ts";
+
+/** A data dir in which one process follows the other; between them the power fails. */
+class Machine {
+  readonly clock = new ManualClock();
+  #disk = new SimulatedDisk();
+
+  async start(): Promise<RemovalMarker> {
+    this.#disk = this.#disk.cutPower();
+    await this.#disk.makeFolder("/member");
+    await this.#disk.syncFolder("/");
+    return RemovalMarker.read({ disk: this.#disk, memberFolder: "/member", clock: this.clock, logger: silentLogger });
+  }
+
+  /** Lets time pass, and what it has brought about happen. */
+  async advance(ms: number): Promise<void> {
+    this.clock.advance(ms);
+    await new Promise(setImmediate);
+  }
+
+  async write(text: string): Promise<void> {
+    const file = await this.#disk.open("/member/removed.json", "write");
+    await file.write([Buffer.from(text)], 0);
+    await file.datasync();
+    await this.#disk.syncFolder("/member");
+  }
+}
+
+async function marked(): Promise<Machine> {
+  const machine = new Machine();
+  const mark = await machine.start();
+  expect(mark.pastRemoval).toBeUndefined();
+  await Promise.all([mark.recordRemoval([2n, 0xabcn]), mark.recordRemoval([3n])]);
+  return machine;
+}
+
+test("the next start knows who said that this member was removed, and what a person can do", async () => {
+  const { pastRemoval } = await (await marked()).start();
+  expect(pastRemoval?.reporters).toEqual([2n, 0xabcn]);
+  expect(pastRemoval?.advice).toMatch(/--force-new-cluster, or delete \/member\/removed\.json/);
+});
+
+test("a leader who stays removes the mark, one who is gone soon does not", async () => {
+  const machine = await marked();
+  const mark = await machine.start();
+  mark.onLeader(2n);
+  await machine.advance(59_000);
+  mark.onLeader(NO_NODE);
+  await machine.advance(60_000);
+  expect((await machine.start()).pastRemoval).toBeDefined();
+  const again = await machine.start();
+  again.onLeader(2n);
+  await machine.advance(60_000);
+  expect((await machine.start()).pastRemoval).toBeUndefined();
+});
+
+test("the mark of a member that ends stays, whoever leads it then", async () => {
+  const machine = await marked();
+  const mark = await machine.start();
+  mark.onLeader(2n);
+  await mark.recordRemoval([3n]);
+  mark.onLeader(4n);
+  await machine.advance(60_000);
+  expect((await machine.start()).pastRemoval?.reporters).toEqual([3n]);
+});
+
+test.each(["", "{}", '{"claimants":["x"]}'])(
+  "a damaged mark is one that nobody can be asked about: %j",
+  async (text) => {
+    const machine = new Machine();
+    await machine.start();
+    await machine.write(text);
+    expect((await machine.start()).pastRemoval?.reporters).toEqual([]);
+  },
+);
+
+test("whoever loses power while it asks itself whether it was removed knows so at its next start", async () => {
+  const machine = new Machine();
+  (await machine.start()).recordDispute({ unconfirmed: [2n], refuted: [] });
+  await machine.advance(0);
+  const again = await machine.start();
+  expect([again.pastRemoval?.reporters, again.refuted]).toEqual([[2n], []]);
+});
+
+test("who was refuted is remembered, and the doubt is not", async () => {
+  const machine = new Machine();
+  const mark = await machine.start();
+  mark.recordDispute({ unconfirmed: [2n], refuted: [] });
+  mark.recordDispute({ unconfirmed: [], refuted: [2n] });
+  await mark.stop();
+  const again = await machine.start();
+  expect([again.pastRemoval, again.refuted]).toEqual([undefined, [2n]]);
+  await again.clear();
+  expect((await machine.start()).refuted).toEqual([]);
+});
+
+test("a refutation does not remove the mark of an earlier process, nor that of a member that ends", async () => {
+  const machine = await marked();
+  const mark = await machine.start();
+  mark.recordDispute({ unconfirmed: [], refuted: [5n] });
+  await mark.stop();
+  const again = await machine.start();
+  expect([again.pastRemoval?.reporters, again.refuted]).toEqual([[2n, 0xabcn], [5n]]);
+  await again.recordRemoval([3n]);
+  again.recordDispute({ unconfirmed: [], refuted: [3n] });
+  await again.stop();
+  expect((await machine.start()).pastRemoval?.reporters).toEqual([3n]);
+});

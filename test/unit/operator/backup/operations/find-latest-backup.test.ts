@@ -1,0 +1,81 @@
+import { utimesSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { findLatestBackup } from "../../../../../operator/backup/operations/find-latest-backup.ts";
+import { bytesSource } from "../../../../../operator/backup/store/object-store.ts";
+import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
+import { manifestKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
+import { formatManifest } from "../../../../../operator/types/backup/manifest.ts";
+import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
+import { tempFolder } from "../../../../support/temp-folder.ts";
+import { uploadResult } from "../../../../support/upload-result.ts";
+
+const X = { namespace: "ns", cluster: "x" };
+
+/** A store with a backup for each word: `uid/name@hour`, with `!` one whose manifest is missing, with `?` one that is none, with `*` one of a volume. */
+async function storeOf(words: string): Promise<VolumeStore> {
+  const root = tempFolder();
+  const store = new VolumeStore(nodeDisk, root);
+  for (const word of words.split(" ").filter((each) => each !== "")) {
+    const [, clusterUid = "", backup = "", hour = "", mark] = /^(\w+)\/([\w-]+)@(\d+)(.?)$/.exec(word) ?? [];
+    const key = snapshotKey({ ...X, clusterUid, backup });
+    await store.put(key, bytesSource(new Uint8Array(8)));
+    const completedAt = `2026-11-01T${hour}:00:00.000Z`;
+    utimesSync(join(root, key), new Date(completedAt), new Date(completedAt));
+    const told = {
+      key,
+      clusterName: "x",
+      clusterUID: clusterUid,
+      backupName: backup,
+      clusterID: "c0de",
+      memberID: "1",
+    };
+    const times = { startedAt: completedAt, completedAt, verifiedAt: completedAt };
+    const manifest = formatManifest(
+      uploadResult({ ...told, ...times, endpoint: mark === "*" ? "file:///data" : "e", hashKV: 1 }),
+    );
+    if (mark !== "!")
+      await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(mark === "?" ? "{}" : manifest)));
+  }
+  return store;
+}
+
+test.each([
+  ["the newest one", "u/a@01 u/b@03 u/c@02", undefined, "b", []],
+  ["the newest one of all clusters that had the name", "u/a@05 v/b@03", undefined, "a", ["v"]],
+  ["the newest one of a certain cluster", "u/a@05 v/b@03 v/c@01", "v", "b", ["u"]],
+  ["none without a manifest", "u/a@01 u/b@02!", undefined, "a", []],
+  ["none that was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
+  ["the last backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
+  ["the newest one beside an older one that cannot be read", "u/a@02 u/b@01?", undefined, "a", []],
+  ["the newest one of a cluster beside another cluster's that cannot be read", "u/a@01 v/b@02?", "u", "a", []],
+])("finds %s", async (_, words, clusterUid, name, others) => {
+  const found = await findLatestBackup(await storeOf(words), { ...X, clusterUid }, () => {});
+  expect({ name: found.manifest.backupName, others: found.others }).toEqual({ name, others });
+});
+
+test.each([
+  [
+    "",
+    undefined,
+    /no backup of EtcdCluster x in namespace ns was found in .*; check namespace, clusterName and the store/,
+  ],
+  ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
+])("says what to correct if there is none", async (words, clusterUid, sentence) => {
+  const store = await storeOf(words);
+  await expect(findLatestBackup(store, { ...X, clusterUid }, () => {})).rejects.toMatchObject({
+    code: "BackupNotFound",
+    message: expect.stringMatching(sentence) as string,
+  });
+});
+
+test("a newer backup that cannot be read is not passed over, and the refusal names the one before", async () => {
+  await expect(findLatestBackup(await storeOf("u/a@01 u/b@02?"), X, () => {})).rejects.toThrow(
+    /the latest backup cannot be read: ns\/x\/u\/b\/manifest.json .* set source.snapshot.key to ns\/x\/u\/a\/snapshot.db/,
+  );
+});
+
+test("every skipped backup is reported", async () => {
+  const { skipped } = await findLatestBackup(await storeOf("u/a@02 u/b@01? u/c@03!"), X, () => {});
+  expect(skipped).toEqual([expect.stringContaining("u/b/manifest.json"), "ns/x/u/c/snapshot.db has no manifest"]);
+});

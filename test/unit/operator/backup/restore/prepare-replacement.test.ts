@@ -1,0 +1,132 @@
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeEach, describe, expect, test } from "vitest";
+import type { JobDependencies } from "../../../../../operator/backup/job/job-dependencies.ts";
+import { prepareReplacement } from "../../../../../operator/backup/restore/prepare-replacement.ts";
+import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
+import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
+import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
+import { dataFolder } from "../../../../../server/data-dir/data-folder.ts";
+import type { OwnerFile } from "../../../../../server/data-dir/permits/owner-file.ts";
+import type { Permit } from "../../../../../server/data-dir/permits/permit.ts";
+import { validatePermit } from "../../../../../server/data-dir/permits/validate-permit.ts";
+import { permittedMember } from "../../../../../server/data-dir/permits/permitted-member.ts";
+import { replaceData } from "../../../../../server/data-dir/restore/replacement.ts";
+import { readVolume, writeOwnerFile } from "../../../../../server/data-dir/permits/volume-files.ts";
+import { decideVolumeAction } from "../../../../../server/data-dir/permits/volume-verdict.ts";
+import { goldenFile } from "../../../../support/golden.ts";
+import { testWorld } from "../../../../support/job-world.ts";
+import { tempFolder } from "../../../../support/temp-folder.ts";
+
+const KEY = "snapshot.db";
+const LIFE = "uid.restore";
+const MEMBER = { name: "x-0", peerUrl: "http://x-0.x-peers.ns.svc:2380" };
+const NOW_MS = Date.UTC(2026, 0, 1);
+
+let store: string;
+beforeEach(() => {
+  store = tempFolder();
+  writeFileSync(join(store, KEY), goldenFile("snapshots/keys100.db"));
+});
+
+const optionsFor = (data: string, clusterUid: string, dependencies: JobDependencies, key = KEY) => ({
+  open: () => Promise.resolve(new VolumeStore(nodeDisk, store)),
+  key,
+  dataFolder: data,
+  clusterUid,
+  member: MEMBER,
+  dependencies,
+});
+
+const prepare = (data: string, world = testWorld(), life = LIFE, key = KEY) =>
+  prepareReplacement(optionsFor(data, life, world, key));
+
+const takerOf = (clusterUid: string) => ({ clusterUid, podName: "x-0", podUid: "p", peerUrl: MEMBER.peerUrl });
+
+function permitFor(clusterUid: string, mode: "New" | "Restore" = "Restore"): Permit {
+  return {
+    mode,
+    clusterUid,
+    podName: "x-0",
+    podUid: "p",
+    initialCluster: [{ name: "x-0", peerUrls: [MEMBER.peerUrl] }],
+    token: clusterUid,
+    issuedAt: new Date(NOW_MS).toISOString(),
+  };
+}
+
+/** The member of such a cluster serves. */
+async function serve(data: string, clusterUid: string): Promise<void> {
+  const permit = permitFor(clusterUid);
+  const owner: OwnerFile = { state: "started", permit, member: permittedMember(permit) };
+  await writeOwnerFile(nodeDisk, dataFolder(data, undefined), owner);
+}
+
+/** The volume of a member that has served, with the snapshot's own revision 14. */
+async function served(): Promise<string> {
+  const data = tempFolder();
+  await restoreFetch(optionsFor(data, "uid", testWorld()));
+  await serve(data, "uid");
+  mkdirSync(join(data, "lost+found"));
+  return data;
+}
+
+test("other data are made beside those of a member, which keeps its own until a permit says otherwise", async () => {
+  const data = await served();
+  const restored = { kind: "Restored", marker: { clusterUid: LIFE, revision: 1_000_000_014 } };
+  expect(await prepare(data)).toMatchObject(restored);
+  expect(await prepare(data)).toMatchObject(restored);
+  const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
+  expect(decideVolumeAction(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
+  expect(decideVolumeAction(takerOf(LIFE), contents)).toMatchObject({ volume: "Empty" });
+  expect(decideVolumeAction(takerOf("uid.other"), contents)).toMatchObject({ volume: "Foreign" });
+  expect(validatePermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
+  const founds = validatePermit(permitFor(LIFE, "New"), takerOf(LIFE), contents, NOW_MS);
+  expect(founds).toContain("which a New permit would discard");
+});
+
+test("with the permit they take their place, and nothing is made again", async () => {
+  const data = await served();
+  await prepare(data);
+  await replaceData(nodeDisk, dataFolder(data, undefined), { keepsFormer: true });
+  expect(readdirSync(data).toSorted()).toEqual(["former", "lost+found", "member", "restored.json"]);
+  expect(await prepare(data)).toMatchObject({ kind: "Restored", marker: { clusterUid: LIFE } });
+  await serve(data, LIFE);
+  expect(await prepare(data)).toEqual({ kind: "Owned" });
+});
+
+test("revisions go on above those of the former data, however old the backup is", async () => {
+  const data = await served();
+  await prepare(data);
+  await replaceData(nodeDisk, dataFolder(data, undefined), { keepsFormer: true });
+  await serve(data, LIFE);
+  expect(await prepare(data, testWorld(), "uid.second")).toMatchObject({ marker: { revision: 2_000_000_014 } });
+});
+
+test("what was made for another restore makes room", async () => {
+  const data = await served();
+  await prepare(data);
+  expect(await prepare(data, testWorld(), "uid.second")).toMatchObject({ marker: { clusterUid: "uid.second" } });
+  const { prepared } = await readVolume(nodeDisk, dataFolder(data, undefined));
+  expect(prepared).toMatchObject({ clusterUid: "uid.second" });
+});
+
+test("an empty volume is filled, too: the member's disk may be what was lost", async () => {
+  const data = tempFolder();
+  expect(await prepare(data)).toMatchObject({ marker: { revision: 1_000_000_014 } });
+  const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
+  expect(validatePermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
+});
+
+describe("a failure leaves the volume to the member that has it", () => {
+  test.each([
+    ["there is no such backup", "BackupNotFound", testWorld(), "other.db"],
+    ["there is no room", "NoSpace", { ...testWorld(), freeBytes: async () => 1000 }, KEY],
+  ])("%s", async (_, code, world, key) => {
+    const data = await served();
+    await expect(prepare(data, world, LIFE, key)).rejects.toMatchObject({ code });
+    const contents = await readVolume(nodeDisk, dataFolder(data, undefined));
+    expect(decideVolumeAction(takerOf("uid"), contents)).toMatchObject({ kind: "serve" });
+    expect(contents.prepared).toBeUndefined();
+  });
+});

@@ -1,0 +1,101 @@
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { operatorMain } from "../../../../../operator/cli/operator-command.ts";
+import { backupCommand, DATA_FOLDER } from "../../../../../operator/resources/jobs/backup-commands.ts";
+import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
+import { parseJobResult, type JobResult } from "../../../../../operator/types/jobs/job-result.ts";
+import { Compare_CompareTarget, KV } from "../../../../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../../../../support/cluster.ts";
+import { bytes } from "../../../../support/etcd-client.ts";
+import { serverBinary } from "../../../../support/server-binary.ts";
+import { tempFolder } from "../../../../support/temp-folder.ts";
+
+const STORE = "member/store-0000000000000000";
+const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "u", backup: "b" });
+
+let cluster: Cluster;
+/** What the member itself said last. */
+let whole: { readonly revision: number; readonly hashKV: number; readonly memberID: string };
+
+/** A member is killed whose store has revision 2, and whose log has three more. */
+beforeAll(async () => {
+  cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 1 });
+  const member = cluster.member(0);
+  const [store, early] = [join(member.dataDir, STORE), join(cluster.folder, "early")];
+  await cluster.start();
+  await member.client.put("a", "1");
+  await member.stop();
+  cpSync(store, early, { recursive: true });
+  await cluster.start();
+  await member.client.put("b", "2");
+  await member.client.call(KV.method.txn, {
+    compare: [
+      { key: bytes("a"), target: Compare_CompareTarget.VALUE, targetUnion: { case: "value", value: bytes("1") } },
+    ],
+    success: [{ request: { case: "requestPut", value: { key: bytes("c"), value: bytes("3") } } }],
+  });
+  await member.client.call(KV.method.deleteRange, { key: bytes("a") });
+  const { hash, header } = await member.client.hashKv(0n);
+  whole = { revision: 5, hashKV: hash, memberID: header?.memberId.toString(16) ?? "" };
+  await member.kill();
+  rmSync(store, { recursive: true });
+  cpSync(early, store, { recursive: true });
+}, 120_000);
+afterAll(() => cluster.destroy());
+
+function volume(): string {
+  const folder = tempFolder();
+  cpSync(cluster.member(0).dataDir, folder, { recursive: true });
+  return folder;
+}
+
+/** By the command that the operator writes into the Job. */
+async function backUp(folder: string): Promise<JobResult | undefined> {
+  const task = { key, endpoint: "", backup: "b", backupUid: "b", clusterUid: "u", clusterId: "9", claim: "data-x-1" };
+  const access = { args: [`--store=file://${tempFolder()}`], volumes: [], volumeMounts: [] };
+  const [, ...args] = backupCommand({ purpose: "upload", ...task }, access).map((arg) =>
+    arg.replace(DATA_FOLDER, folder),
+  );
+  const [work, lines] = [tempFolder(), [] as string[]];
+  const write = (text: string): void => void lines.push(text);
+  const more = [`--work-folder=${work}`, `--result-file=${join(tempFolder(), "result")}`];
+  await operatorMain([...args, ...more], { out: write, err: write });
+  expect(readdirSync(work)).toEqual([]);
+  return parseJobResult(lines.join(""));
+}
+
+function lastChanges(folder: string): readonly string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
+  return names.map((name) => `${name} ${String(statSync(join(folder, name)).mtimeMs)}`);
+}
+
+test("a volume's backup has the writes that were in its log alone, and the volume is not touched", async () => {
+  const folder = volume();
+  const before = lastChanges(folder);
+  const result = await backUp(folder);
+  expect(result).toMatchObject({ ok: true, ...whole });
+  expect(result).not.toHaveProperty("logTrouble");
+  expect(lastChanges(folder)).toEqual(before);
+});
+
+test("without its log the store is backed up, and the manifest says what may be missing", async () => {
+  const folder = volume();
+  rmSync(join(folder, "member/wal"), { recursive: true });
+  const logTrouble = expect.stringContaining("has lost its WAL") as string;
+  expect(await backUp(folder)).toMatchObject({ ok: true, revision: 2, logTrouble });
+});
+
+test("a damaged store and an empty volume fail with reasons that a recovery goes on with", async () => {
+  const folder = volume();
+  const manifest = join(folder, STORE, readFileSync(join(folder, STORE, "CURRENT"), "utf8").trim());
+  writeFileSync(manifest, "not what was written");
+  expect(await backUp(folder)).toMatchObject({ error: { code: "VolumeUnreadable", retryable: false } });
+  expect(await backUp(tempFolder())).toMatchObject({ error: { code: "VolumeEmpty", retryable: false } });
+});
+
+test("data of a newer release are not taken for damaged", async () => {
+  const folder = volume();
+  writeFileSync(join(folder, "member/format"), "2\n");
+  expect(await backUp(folder)).toMatchObject({ error: { code: "Foreign" } });
+});

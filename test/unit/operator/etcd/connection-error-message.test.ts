@@ -1,0 +1,45 @@
+import { createServer, type Server, type Socket } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import { connectionErrorMessage } from "../../../../operator/etcd/connection-error-message.ts";
+import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
+
+const silent = (): void => {};
+
+/** What is told of a peer port that answers so; undefined: nobody listens. */
+async function told(onConnection: ((socket: Socket) => void) | undefined): Promise<string> {
+  const server: Server = createServer((socket) => socket.on("error", () => {}));
+  if (onConnection) server.on("connection", onConnection);
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const address = server.address();
+  const url = `http://127.0.0.1:${String(typeof address === "object" ? address?.port : 0)}/`;
+  if (!onConnection) await new Promise((resolve) => server.close(resolve));
+  else onTestFinished(() => void server.close());
+  const error = await peerRequest(url, { timeoutMs: onConnection === silent ? 50 : 60_000 }).then(
+    () => "an answer came",
+    (reason: unknown) => reason,
+  );
+  return connectionErrorMessage(url, error).replace(/127\.0\.0\.1:\d+/, "x");
+}
+
+test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, text: RegExp]>([
+  ["where nobody listens", undefined, /^x refused the connection$/],
+  ["that says nothing", silent, /^x timed out: its node may be down/],
+  ["that hangs up", (socket) => socket.destroy(), /^x reset the connection: .* service mesh/],
+  [
+    "that wants TLS",
+    // The alert with which OpenSSL answers plain HTTP.
+    (socket) => socket.end(Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])),
+    /^x did not respond with plain HTTP: it may require TLS$/,
+  ],
+])("a port %s is told as that", async (_what, onConnection, text) => {
+  expect(await told(onConnection)).toMatch(text);
+});
+
+test.each([
+  ["EHOSTUNREACH", "no route to x:2380"],
+  ["CERT_HAS_EXPIRED", "TLS connection to x:2380 failed: words"],
+  ["DEPTH_ZERO_SELF_SIGNED_CERT", "TLS connection to x:2380 failed: words"],
+  ["ENOTFOUND", "x:2380: words"],
+])("%s", (code, text) => {
+  expect(connectionErrorMessage("http://x:2380/identity", Object.assign(new Error("words"), { code }))).toBe(text);
+});

@@ -1,0 +1,115 @@
+import { describe, expect, test } from "vitest";
+import { backupJob } from "../../../../../operator/resources/backup/backup-job.ts";
+import type { Labels, NetworkPolicy } from "../../../../../operator/resources/kubernetes-objects.ts";
+import { networkPolicy } from "../../../../../operator/resources/network/network-policy.ts";
+import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
+import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import { must } from "../../../../../server/base/assert.ts";
+import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator-platform.ts";
+import { isLetIn, type Caller } from "../../../../support/network-policy.ts";
+
+const OPERATOR_NAMESPACE = "kvorum-system";
+
+/** The policy of a cluster with that spec. */
+function policyOf(
+  access: EtcdClusterSpecInput["access"],
+  isRestricted = true,
+  service: EtcdClusterSpecInput["service"] = {},
+): NetworkPolicy | undefined {
+  const cluster = etcdCluster({ service, ...(access && { access }) });
+  return networkPolicy(cluster, { isRestricted, areMetricsOpen: false, operatorNamespace: OPERATOR_NAMESPACE });
+}
+
+const NAMESPACE = etcdCluster().metadata.namespace;
+const labelsOf = (cluster: string): Labels => podTemplate(etcdCluster({}, cluster), PLATFORM).metadata.labels;
+const backup = backupJob(
+  { backup: etcdBackup(), store: etcdBackupStore(VOLUME), task: { purpose: "verify", key: "k" } },
+  PLATFORM,
+);
+
+const CALLERS = {
+  member: { namespace: NAMESPACE, labels: labelsOf("x") },
+  "member of another cluster": { namespace: NAMESPACE, labels: labelsOf("y") },
+  "member of the same name elsewhere": { namespace: "other", labels: labelsOf("x") },
+  operator: { namespace: OPERATOR_NAMESPACE, labels: { "app.kubernetes.io/name": "kvorum-operator" } },
+  backup: { namespace: NAMESPACE, labels: backup.spec.template.metadata.labels },
+  application: { namespace: NAMESPACE, labels: { app: "shop" } },
+  stranger: { namespace: "other", labels: { app: "shop" } },
+  monitoring: { namespace: "monitoring", labels: {} },
+  outside: { address: "192.0.2.7" },
+} as const satisfies Readonly<Record<string, Caller>>;
+
+type Name = keyof typeof CALLERS;
+
+/** Who gets through to a port. */
+function letIn(policy: NetworkPolicy | undefined, port: number): readonly string[] {
+  return Object.entries(CALLERS).flatMap(([name, caller]) => (policy && isLetIn(policy, caller, port) ? [name] : []));
+}
+
+const OWN: readonly Name[] = ["operator", "backup"];
+
+describe("the ports of a cluster", () => {
+  test.each<[string, EtcdClusterSpecInput["access"], readonly Name[]]>([
+    [
+      "the pods of its namespace, if nothing is said",
+      undefined,
+      ["member", "member of another cluster", "operator", "backup", "application"],
+    ],
+    ["nobody, for an empty list", { clients: [] }, OWN],
+    [
+      "who is named, and nobody else",
+      { clients: [{ podSelector: { matchLabels: { app: "shop" } } }] },
+      [...OWN, "application"],
+    ],
+    [
+      "whole namespaces",
+      { clients: [{ namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "other" } } }] },
+      ["member of the same name elsewhere", ...OWN, "stranger"],
+    ],
+    ["addresses outside", { clients: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, [...OWN, "outside"]],
+  ])("let clients in: %s", (_, access, expected) => {
+    expect(letIn(policyOf(access), 2379)).toEqual(
+      Object.keys(CALLERS).filter((name) => expected.includes(name as Name)),
+    );
+  });
+
+  test("let everybody in by a Service that is open to the outside, unless clients are named", () => {
+    for (const type of ["NodePort", "LoadBalancer"] as const) {
+      expect(letIn(policyOf(undefined, true, { type }), 2379)).toEqual(Object.keys(CALLERS));
+      expect(letIn(policyOf({ clients: [] }, true, { type }), 2379)).toEqual(OWN);
+      expect(letIn(policyOf(undefined, true, { type }), 2380)).toEqual(["member", "operator", "backup"]);
+    }
+  });
+
+  test("let in peers, the operator and backups alone, whoever the clients are", () => {
+    for (const access of [undefined, { clients: [{ namespaceSelector: {} }] }])
+      expect(letIn(policyOf(access), 2380)).toEqual(["member", "operator", "backup"]);
+  });
+
+  test("let the monitoring alone in to metrics, or who is named", () => {
+    expect(letIn(policyOf(undefined), 2381)).toEqual(["monitoring"]);
+    expect(letIn(policyOf({ metrics: [{ podSelector: { matchLabels: { app: "shop" } } }] }), 2381)).toEqual([
+      "application",
+    ]);
+    expect(letIn(policyOf({ metrics: [] }), 2381)).toEqual([]);
+  });
+
+  test.each([
+    ["true", true],
+    ["false", false],
+  ])("take a namespace with the label kvorum.io/monitoring=%s for the monitoring: %s", (value, expected) => {
+    const caller = { namespace: "other", namespaceLabels: { "kvorum.io/monitoring": value }, labels: {} };
+    expect(isLetIn(must(policyOf(undefined)), caller, 2381)).toBe(expected);
+  });
+
+  test("let everybody in to health", () => {
+    expect(letIn(policyOf({ clients: [], metrics: [] }), 2382)).toEqual(Object.keys(CALLERS));
+  });
+});
+
+test("without clients that are named it depends on the cluster whether there is one; None means none", () => {
+  expect(policyOf(undefined, false)).toBeUndefined();
+  expect(policyOf({ clients: [] }, false)).toBeDefined();
+  expect(policyOf({ networkPolicy: "None", clients: [] })).toBeUndefined();
+});

@@ -1,0 +1,126 @@
+import { expect, test } from "vitest";
+import { belongsToCluster, podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
+import { isFromTemplate } from "../../../../../operator/resources/workload/template-hash.ts";
+import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator-platform.ts";
+
+const templateOf = (spec: EtcdClusterSpecInput = {}) => podTemplate(etcdCluster(spec), PLATFORM);
+const hashOf = (spec: EtcdClusterSpecInput = {}): string | undefined =>
+  templateOf(spec).metadata.annotations?.[ANNOTATIONS.templateHash];
+
+test("the member is told who it is, whose permits it takes and how it is reached, then etcd's flags", () => {
+  const [member] = templateOf().spec.containers;
+  expect(member?.command).toEqual([
+    "/kvorum/dist/bin/kvorum",
+    "member",
+    "--cluster-uid=uid-of-x",
+    "--permit-public-key=cHVibGlj",
+    "--peer-host-suffix=x-peers.ns.svc",
+    "--data-dir=/var/lib/kvorum",
+    "--health-port=2382",
+    "--",
+    "--heartbeat-interval=100",
+    "--election-timeout=1000",
+    "--quota-backend-bytes=5368709120",
+  ]);
+  expect(member?.env?.map(({ name }) => name)).toEqual(["POD_NAME", "POD_UID", "POD_NAMESPACE"]);
+});
+
+test("a process is ended after a minute of silence, and leaves the Service after seconds", () => {
+  const [member] = templateOf().spec.containers;
+  const patience = (probe = member?.livenessProbe): number =>
+    (probe?.periodSeconds ?? 0) * (probe?.failureThreshold ?? 0);
+  expect(patience(member?.livenessProbe)).toBe(60);
+  expect(patience(member?.readinessProbe)).toBe(10);
+  expect(patience(member?.startupProbe)).toBe(180);
+  expect(member?.livenessProbe?.httpGet).toEqual({ path: "/livez", port: "health" });
+  expect(member?.readinessProbe?.httpGet).toEqual({ path: "/readyz", port: "health" });
+});
+
+const digest = `sha256:${"0".repeat(64)}`;
+
+test.each<[string, EtcdClusterSpecInput, number]>([
+  ["the operator's own image", {}, 2382],
+  ["a mirror of it", { image: { repository: "mirror/kvorum" } }, 2382],
+  ["a later release", { version: "0.1.1" }, 2382],
+  ["a digest of a later release", { version: "0.10.0", image: { digest } }, 2382],
+  ["an image that may be older", { version: "0.1.0" }, 2381],
+  ["a candidate for it", { version: "0.1.0-rc.1" }, 2381],
+  ["a digest alone", { image: { digest } }, 2381],
+])("%s is probed at a port that it has", (_, spec, expected) => {
+  const [member] = podTemplate(etcdCluster(spec), PLATFORM, { tlsMode: "Required" }).spec.containers;
+  const probed = [member?.startupProbe, member?.livenessProbe, member?.readinessProbe].map(
+    (probe) => member?.ports?.find(({ name }) => name === probe?.httpGet.port)?.containerPort,
+  );
+  expect(probed).toEqual([expected, expected, expected]);
+  expect(member?.command.includes("--health-port=2382")).toBe(expected === 2382);
+});
+
+test("only the data and /tmp can be written", () => {
+  const { containers, volumes } = templateOf().spec;
+  expect(containers[0]?.volumeMounts).toEqual([
+    { name: "data", mountPath: "/var/lib/kvorum" },
+    { name: "tmp", mountPath: "/tmp" },
+  ]);
+  expect(volumes).toEqual([{ name: "tmp", emptyDir: {} }]);
+});
+
+test("resources are handed on as text; without any there is no word of them", () => {
+  const resources = { requests: { cpu: 2, memory: "1Gi" }, limits: { memory: "2Gi" } };
+  expect(templateOf({ resources }).spec.containers[0]?.resources).toEqual({
+    requests: { cpu: "2", memory: "1Gi" },
+    limits: { memory: "2Gi" },
+  });
+  expect(templateOf().spec.containers[0]).not.toHaveProperty("resources");
+});
+
+test("pull secrets are handed on", () => {
+  const image = { pullSecrets: [{ name: "registry" }], pullPolicy: "Always" } as const;
+  expect(templateOf({ image }).spec).toMatchObject({
+    imagePullSecrets: [{ name: "registry" }],
+    containers: [{ imagePullPolicy: "Always" }],
+  });
+});
+
+test.each<[string, EtcdClusterSpecInput]>([
+  ["another image", { image: { repository: "mirror/kvorum" } }],
+  ["another flag", { server: { extraArgs: [{ name: "max-txn-ops", value: "1" }] } }],
+  ["other resources", { resources: { requests: { cpu: "1" } } }],
+  ["another placement", { scheduling: { podAntiAffinity: "Required" } }],
+])("%s makes the pods out of date", (_, spec) => {
+  const old = { annotations: { [ANNOTATIONS.templateHash]: hashOf() ?? "" } };
+  expect(isFromTemplate(old, templateOf())).toBe(true);
+  expect(isFromTemplate(old, templateOf(spec))).toBe(false);
+});
+
+test.each<[string, EtcdClusterSpecInput]>([
+  ["more members", { replicas: 5 }],
+  ["a larger volume that changes no flag", { storage: { size: "20Gi" }, server: { quotaBackendBytes: "5Gi" } }],
+  ["a pause", { paused: true }],
+  ["another budget", { disruption: { podDisruptionBudget: "None" } }],
+  ["other clients", { access: { clients: [] } }],
+  ["another deletion policy", { deletionPolicy: "Delete" }],
+])("%s does not make the pods out of date", (_, spec) => {
+  expect(hashOf(spec)).toBe(hashOf({ server: { quotaBackendBytes: "5Gi" } }));
+});
+
+test("a pod or a template that was not made by the operator is out of date", () => {
+  expect(isFromTemplate(undefined, templateOf())).toBe(false);
+  expect(isFromTemplate({}, {})).toBe(false);
+});
+
+test("a member knows no store, also if its cluster began with a backup", () => {
+  const restore = { storeRef: { name: "s" }, key: "a.db" };
+  expect(templateOf({ bootstrap: { restore } })).toEqual(templateOf());
+});
+
+test("a pod is of its EtcdCluster in every life of that, and of no other one that has the name", () => {
+  const pod = podTemplate({ ...etcdCluster(), status: { life: "uid-of-x.r" } }, PLATFORM);
+  for (const each of [templateOf(), pod]) {
+    expect(belongsToCluster(each, "uid-of-x")).toBe(true);
+    expect(belongsToCluster(each, "uid-of")).toBe(false);
+    expect(belongsToCluster(each, "another")).toBe(false);
+  }
+});

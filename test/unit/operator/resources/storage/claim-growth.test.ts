@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import { claimGrowth } from "../../../../../operator/resources/storage/claim-growth.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+
+const claimOf = (storage: string) => ({ spec: { resources: { requests: { storage } } } });
+
+test.each([
+  ["10Gi", "20Gi", "20Gi"],
+  ["10Gi", "10240Mi", undefined],
+  ["20Gi", "10Gi", undefined],
+  ["1G", "1Gi", "1Gi"],
+])("a claim of %s in a cluster of %s grows to %s", (current, wanted, grown) => {
+  const growth = claimGrowth(etcdCluster({ storage: { size: wanted } }), claimOf(current));
+  expect(growth?.spec.resources.requests.storage).toBe(grown);
+});
+
+test.each([
+  ["1Gi", "10Gi", "2Gi", undefined],
+  ["20Ti", "1Gi", "2Gi", "2Gi"],
+  ["20Ti", "1Gi", "1Gi", undefined],
+  ["2Gi", "1Gi", "2Gi", undefined],
+])("a claim that requests %s and has %s, in a cluster of %s, gets the request %s", (request, storage, size, next) => {
+  const growth = claimGrowth(etcdCluster({ storage: { size } }), {
+    ...claimOf(request),
+    status: { capacity: { storage } },
+  });
+  expect(growth?.spec.resources.requests.storage).toBe(next);
+});
+
+test("a claim that does not say its size is left alone", () => {
+  expect(claimGrowth(etcdCluster(), {})).toBeUndefined();
+});

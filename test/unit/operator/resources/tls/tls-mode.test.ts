@@ -1,0 +1,139 @@
+import { array, assert, constantFrom, nat, property, tuple } from "fast-check";
+import { expect, test } from "vitest";
+import {
+  commonTlsMode,
+  nextTlsMode,
+  podTlsMode,
+  desiredTlsMode,
+} from "../../../../../operator/resources/tls/tls-mode.ts";
+import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
+import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
+import type { TlsMode } from "../../../../../operator/types/cluster-spec/tls-schema.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator-platform.ts";
+
+const mode = constantFrom<TlsMode>("Disabled", "Optional", "Required");
+
+const SEED = { podUid: "u", grantedAt: "2026-01-02T03:04:05Z", started: false };
+const ADOPTS = { bootstrap: { adopt: "former" } };
+/** What an operator without a default had written of a cluster before anything was made of it. */
+const LOOKED_AT = { observedGeneration: 1, endpoints: { client: "http://x-client.ns.svc:2379" } };
+
+/** What a cluster is in when its spec says nothing of TLS: the template that there is, its status, and the rest of the spec. */
+test.each<[string, TlsMode | undefined, EtcdClusterStatus, EtcdClusterSpecInput, TlsMode]>([
+  ["a new cluster has TLS", undefined, {}, {}, "Required"],
+  ["so has one that begins with a snapshot", undefined, {}, restoring(), "Required"],
+  ["also before any operator has looked", undefined, { observedGeneration: -1 }, {}, "Required"],
+  ["so has one that was looked at, and not founded", undefined, lookedAt("Required"), {}, "Required"],
+  ["unless an earlier release has told its address without", undefined, LOOKED_AT, {}, "Disabled"],
+  ["which stays so at the next look", undefined, lookedAt("Disabled"), {}, "Disabled"],
+  ["but for volumes that it adopts", undefined, LOOKED_AT, ADOPTS, "Optional"],
+  ["one that adopts volumes takes their clients, too", undefined, {}, ADOPTS, "Optional"],
+  ["also if it is told after a look", undefined, lookedAt("Required"), ADOPTS, "Optional"],
+  ["unless they have certificates", undefined, {}, { ...ADOPTS, auth: { enabled: true } }, "Required"],
+  ["a founding goes on as it was begun", "Disabled", {}, {}, "Disabled"],
+  ["also with TLS", "Required", { seed: SEED }, {}, "Required"],
+  ["a cluster of an earlier release stays plain", "Disabled", { clusterID: "c1" }, {}, "Disabled"],
+  ["without its StatefulSet, too", undefined, { clusterID: "c1" }, {}, "Disabled"],
+  ["that of an interrupted founding, too", undefined, { ...LOOKED_AT, seed: SEED }, {}, "Disabled"],
+  ["that of a restore in place, too", undefined, { life: "u.r" }, {}, "Disabled"],
+  ["the status says how a lost StatefulSet was", undefined, founded("Required"), {}, "Required"],
+  ["and the StatefulSet how a status was", "Optional", founded("Disabled"), {}, "Optional"],
+  ["a wish to adopt that is left in the spec changes nothing", "Required", founded("Required"), ADOPTS, "Required"],
+  ["what the spec says counts for new ones", undefined, {}, { tls: { mode: "Disabled" } }, "Disabled"],
+  ["and for all others", "Required", founded("Required"), { tls: { mode: "Disabled" } }, "Disabled"],
+  ["names alone say nothing about it", "Disabled", founded("Disabled"), { tls: { names: ["a"] } }, "Disabled"],
+])("%s", (_, template, status, spec, wanted) => {
+  expect(desiredTlsMode({ ...etcdCluster(spec), status }, template)).toBe(wanted);
+});
+
+function lookedAt(tlsMode: TlsMode): EtcdClusterStatus {
+  return { ...LOOKED_AT, tls: { mode: tlsMode } };
+}
+
+function founded(tlsMode: TlsMode): EtcdClusterStatus {
+  return { clusterID: "c1", seed: { ...SEED, started: true }, tls: { mode: tlsMode } };
+}
+
+function restoring(): EtcdClusterSpecInput {
+  return { bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } };
+}
+
+test.each<[string, TlsMode, TlsMode | undefined, readonly TlsMode[], TlsMode]>([
+  ["a new cluster begins with what is wanted", "Required", undefined, [], "Required"],
+  ["a hibernated one resumes with it", "Required", "Disabled", [], "Required"],
+  ["plain members take both first", "Required", "Disabled", ["Disabled", "Disabled"], "Optional"],
+  ["until the last of them does", "Required", "Optional", ["Disabled", "Optional"], "Optional"],
+  ["then they ask for TLS", "Required", "Optional", ["Optional", "Optional"], "Required"],
+  ["one after the other", "Required", "Required", ["Required", "Optional"], "Required"],
+  ["and back the same way", "Disabled", "Required", ["Required", "Required"], "Optional"],
+  ["to the end", "Disabled", "Optional", ["Optional", "Optional"], "Disabled"],
+])("%s", (_, wanted, template, pods, next) => {
+  expect(nextTlsMode(wanted, { template, pods, hasCertificates: true, isClientCertificateReady: true })).toBe(next);
+});
+
+test("pods do not wait for a certificate that cannot be made", () => {
+  const state = {
+    template: "Disabled",
+    pods: ["Disabled"],
+    hasCertificates: false,
+    isClientCertificateReady: false,
+  } as const;
+  expect(nextTlsMode("Optional", state)).toBe("Disabled");
+});
+
+test("members do not ask for TLS before applications could have it", () => {
+  const state = {
+    template: "Optional",
+    pods: ["Optional"],
+    hasCertificates: true,
+    isClientCertificateReady: false,
+  } as const;
+  expect(nextTlsMode("Required", state)).toBe("Optional");
+  expect(nextTlsMode("Required", { ...state, template: "Required" })).toBe("Required");
+});
+
+test("while two modes run side by side clients are told the one that reaches all members", () => {
+  expect(commonTlsMode(["Disabled", "Optional"])).toBe("Disabled");
+  expect(commonTlsMode(["Required", "Optional"])).toBe("Required");
+});
+
+test("whatever is wanted in between, pods without TLS and such that want it never run side by side", () => {
+  assert(
+    property(
+      array(mode, { minLength: 1, maxLength: 5 }),
+      array(tuple(mode, nat({ max: 6 })), { maxLength: 12 }),
+      (wishes, steps) => {
+        let template: TlsMode = wishes[0] ?? "Disabled";
+        const pods: TlsMode[] = Array.from({ length: 3 }, () => template);
+        const settle = (wanted: TlsMode, restarts: number): void => {
+          for (let at = 0; at < restarts; at++) {
+            template = nextTlsMode(wanted, { template, pods, hasCertificates: true, isClientCertificateReady: true });
+            const outdated = pods.findIndex((each) => each !== template);
+            if (outdated >= 0) pods[outdated] = template;
+            expect(pods.includes("Disabled") && pods.includes("Required")).toBe(false);
+          }
+        };
+        for (const [wanted, restarts] of steps) settle(wanted, restarts);
+        const last = wishes.at(-1) ?? "Disabled";
+        settle(last, 12);
+        expect(pods).toEqual([last, last, last]);
+        expect(commonTlsMode(pods)).toBe(last);
+      },
+    ),
+  );
+});
+
+test("a pod says by its command how it takes clients, and has the certificate and probes for that", () => {
+  for (const tlsMode of ["Disabled", "Optional", "Required"] as const) {
+    const template = podTemplate(etcdCluster(), PLATFORM, { tlsMode });
+    expect(podTlsMode(template)).toBe(tlsMode);
+    const [member] = template.spec.containers;
+    const hasTls = tlsMode !== "Disabled";
+    expect(template.spec.volumes.some((volume) => "secret" in volume)).toBe(hasTls);
+    expect(member?.volumeMounts.some(({ mountPath }) => mountPath === "/etc/kvorum/tls")).toBe(hasTls);
+    expect(member?.readinessProbe?.httpGet.port).toBe("health");
+  }
+  expect(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Disabled" })).toEqual(podTemplate(etcdCluster(), PLATFORM));
+});

@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { podDisruptionBudget } from "../../../../../operator/resources/workload/pod-disruption-budget.ts";
+import { memberSelector } from "../../../../../operator/types/names.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+
+test("where nobody has to stay, whoever is ill may go", () => {
+  const careful = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
+  expect(podDisruptionBudget(careful, "x-kvorum", 0)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
+});
+
+test("a pod that is not ready may be evicted, unless the spec says otherwise", () => {
+  const careful = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
+  expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
+  expect(podDisruptionBudget(careful, "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("IfHealthyBudget");
+});
+
+test("it is about the cluster's members and nobody else", () => {
+  expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 3)?.spec.selector.matchLabels).toEqual(memberSelector("x"));
+});
+
+test("None means none", () => {
+  expect(
+    podDisruptionBudget(etcdCluster({ disruption: { podDisruptionBudget: "None" } }), "x-kvorum", 3),
+  ).toBeUndefined();
+});

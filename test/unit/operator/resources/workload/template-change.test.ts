@@ -1,0 +1,80 @@
+import { expect, test } from "vitest";
+import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
+import { quotaFromCommand } from "../../../../../operator/resources/pod/server-arguments.ts";
+import {
+  type ExistingStatefulSet,
+  templateChange,
+} from "../../../../../operator/resources/workload/template-change.ts";
+import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator-platform.ts";
+
+const GiB = 2 ** 30;
+const OTHER = { ...PLATFORM, image: "localhost/kvorum:new" };
+const SMALL: EtcdClusterSpecInput = { storage: { size: "2Gi" } };
+const LARGE: EtcdClusterSpecInput = { storage: { size: "8Gi" } };
+
+/** The same cluster with another spec. */
+function changed(spec: EtcdClusterSpecInput) {
+  const cluster = etcdCluster(spec);
+  return { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };
+}
+
+const existing: ExistingStatefulSet = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3 });
+const disk = (gibibytes: number) => gibibytes * GiB;
+
+test("a larger volume is no reason for another template, whether or not it is there yet", () => {
+  for (const size of [2, 8]) {
+    const change = templateChange(changed(LARGE), PLATFORM, existing, { diskBytes: disk(size) });
+    expect(change).toEqual({
+      cause: "None",
+      lastCause: "Spec",
+      preserved: { quota: { preservedBytes: GiB }, account: "x-kvorum", release: "v3.6" },
+    });
+  }
+});
+
+test("the quota follows the disk, not the wish, when there is another reason", () => {
+  const spec = { ...LARGE, resources: { limits: { memory: "1Gi" } } };
+  expect(templateChange(changed(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
+    cause: "Spec",
+    lastCause: "Spec",
+    preserved: { quota: { diskBytes: 2 * GiB }, account: "x-kvorum", release: "v3.6" },
+  });
+  expect(templateChange(changed(LARGE), OTHER, existing, { diskBytes: disk(8) })).toMatchObject({
+    cause: "Operator",
+    preserved: { quota: { diskBytes: 8 * GiB } },
+  });
+});
+
+test("a template that was made for a larger disk is not made again", () => {
+  const grown = statefulSet(changed(LARGE), OTHER, {
+    replicas: 3,
+    preserved: { quota: { diskBytes: 8 * GiB } },
+    cause: "Operator",
+  });
+  expect(quotaFromCommand(grown.spec.template.spec.containers[0]?.command ?? [])).toBe(4 * GiB);
+  expect(templateChange(changed(LARGE), OTHER, grown, { diskBytes: disk(8) })).toMatchObject({
+    cause: "None",
+    lastCause: "Operator",
+  });
+});
+
+test("a quota that the spec no longer names goes", () => {
+  const asked = statefulSet(etcdCluster({ ...LARGE, server: { quotaBackendBytes: "1Gi" } }), PLATFORM, { replicas: 3 });
+  expect(templateChange(changed(LARGE), PLATFORM, asked, { diskBytes: disk(8) })).toMatchObject({
+    cause: "Spec",
+    preserved: { quota: { diskBytes: 8 * GiB } },
+  });
+});
+
+test("a cluster keeps the name of its ServiceAccount", () => {
+  const former = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3, preserved: { account: "x" } });
+  expect(templateChange(etcdCluster(SMALL), PLATFORM, former, { diskBytes: disk(2) })).toMatchObject({
+    cause: "None",
+    preserved: { account: "x" },
+  });
+  expect(templateChange(etcdCluster(SMALL), OTHER, former, { diskBytes: disk(2) })).toMatchObject({
+    preserved: { account: "x" },
+  });
+});

@@ -1,0 +1,21 @@
+import { expect, test } from "vitest";
+import { clusterCertificates } from "../../../../../operator/resources/tls/cluster-certificates.ts";
+import { ORDINALS } from "../../../../../operator/resources/tls/member-secrets.ts";
+import { ETCD_USER } from "../../../../../operator/types/user/etcd-user.ts";
+import { issuedCAName } from "../../../../../operator/types/names.ts";
+import { must } from "../../../../../server/base/assert.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+
+const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));
+const endings = [...rule.matchAll(/endsWith\('(.*?)'\)/g)].map((match) => must(match[1]));
+const isReserved = (name: string): boolean => endings.some((ending) => name.endsWith(ending));
+
+test("no EtcdUser can take the name of a Secret that a cluster may have", () => {
+  const certificates = clusterCertificates(etcdCluster(), [], { hasShared: true, ordinals: ORDINALS });
+  const names = [...certificates.map(({ secret }) => secret), issuedCAName("x")];
+  expect(names.filter((name) => !isReserved(name))).toEqual([]);
+});
+
+test.each(["backup", "db-backup", "db-member-3", "db-kvorum", "db-kvorum-backup-reader"])("%s is free", (name) => {
+  expect(isReserved(name)).toBe(false);
+});

@@ -1,0 +1,125 @@
+import { create, toBinary, type DescMessage } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import {
+  RangeRequestSchema,
+  TxnRequestSchema,
+  WatchRequestSchema,
+  type TxnRequest,
+} from "../../../server/proto/gen/rpc_pb.js";
+import { decodeRequest } from "../../../server/proto/decode-request.ts";
+import { hasTooManyObjects, scanMessage } from "../../../server/proto/message-scan.ts";
+import { WireError } from "../../../server/proto/wire-error.ts";
+
+/** As many as a request has room for. */
+const repeated = (...field: readonly number[]): Uint8Array =>
+  Buffer.alloc(field.length * 1_000_000, Uint8Array.from(field));
+const within = (...tagAndLength: readonly number[]) =>
+  Buffer.concat([Uint8Array.from(tagAndLength), repeated(0x0a, 0)]);
+
+test.each([
+  ["compares", TxnRequestSchema, repeated(0x0a, 0)],
+  ["operations", TxnRequestSchema, repeated(0x12, 0)],
+  ["unknown numbers", RangeRequestSchema, repeated(0x78, 1)],
+  ["unknown groups", RangeRequestSchema, repeated(0x7b, 0x7c)],
+  // A list in one field of two million bytes, in a watch's creation.
+  ["filters", WatchRequestSchema, Buffer.concat([Buffer.from("0a84897a2a80897a", "hex"), Buffer.alloc(2_000_000)])],
+  [
+    "compares of a transaction in an operation",
+    TxnRequestSchema,
+    within(0x12, 0x84, 0x89, 0x7a, 0x22, 0x80, 0x89, 0x7a),
+  ],
+])("a million %s are too many", (_, type, bytes) => {
+  expect(hasTooManyObjects(type, bytes)).toBe(true);
+});
+
+test.each([
+  ["a large value", { requestPut: { value: new Uint8Array(1_500_000) } }, 1],
+  ["30,000 operations", { requestPut: { key: Buffer.from("k".repeat(20)) } }, 30_000],
+])("%s is not", (_, { requestPut }, count) => {
+  const success = Array.from({ length: count }, () => ({
+    request: { case: "requestPut" as const, value: requestPut },
+  }));
+  const request: TxnRequest = create(TxnRequestSchema, { success });
+  expect(hasTooManyObjects(TxnRequestSchema, toBinary(TxnRequestSchema, request))).toBe(false);
+});
+
+test("a group that hides its end in a text does not hide what follows it", () => {
+  const group = Buffer.from("7b0a017c08017c", "hex");
+  expect(hasTooManyObjects(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0)]))).toBe(true);
+  expect(hasTooManyObjects(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0).subarray(0, 300_000)]))).toBe(
+    false,
+  );
+});
+
+test.each([
+  ["a length of 2^32", "7a8080808010"],
+  ["the same in a group", "7b7a80808080107c"],
+  ["a length beyond the message around it", "12027a7f"],
+  ["a tag beyond 32 bits", "8a8080801000"],
+  ["a number that goes beyond its message", "0a017d"],
+  ["a group that does not end in its message", "0a017b"],
+])("%s, which the decoder might read otherwise, is refused", (_, hex) => {
+  const bytes = Buffer.concat([Buffer.from(hex, "hex"), repeated(0x0a, 0)]);
+  expect(() => hasTooManyObjects(TxnRequestSchema, bytes)).toThrow(WireError);
+});
+
+/** Messages within a message, elements of lists and unknown fields. */
+function partsOf(value: unknown): number {
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return 0;
+  const inner = Object.entries(value).reduce((sum, [name, each]) => {
+    if (!Array.isArray(each)) return sum + partsOf(each);
+    const elements = each.map((element) => (name === "$unknown" ? 1 : Math.max(1, partsOf(element))));
+    return elements.reduce((all, parts) => all + parts, sum);
+  }, 0);
+  return inner + ("$typeName" in value ? 1 : 0);
+}
+
+const field = (content: fc.Arbitrary<number[]>) =>
+  fc.tuple(fc.constantFrom(0x0a, 0x12, 0x22, 0x2a, 0x7a), content).map(([tag, bytes]) => [tag, bytes.length, ...bytes]);
+const many = (part: fc.Arbitrary<number[]>) => fc.array(part, { maxLength: 3 }).map((parts) => parts.flat());
+
+test.each([
+  ["transaction", TxnRequestSchema],
+  ["watch request", WatchRequestSchema],
+])("whatever a %s is made of, the decoder makes no more parts than the walk has counted", (_, type) => {
+  const byte = fc.constantFrom(
+    0,
+    1,
+    2,
+    3,
+    4,
+    6,
+    0x0a,
+    0x12,
+    0x22,
+    0x28,
+    0x2a,
+    0x78,
+    0x79,
+    0x7a,
+    0x7b,
+    0x7c,
+    0x7d,
+    0x80,
+  );
+  const loose = fc.array(byte, { maxLength: 3 });
+  const leaf = fc.oneof(loose, fc.constant<number[]>([0x78, 1, 0x78, 1, 0x78, 1]));
+  const message = many(fc.oneof(loose, field(many(fc.oneof(leaf, field(many(leaf)))))));
+  let decoded = 0;
+  fc.assert(
+    fc.property(message, (numbers) => {
+      const bytes = Uint8Array.from(numbers);
+      let parts: number;
+      try {
+        parts = partsOf(decodeRequest<DescMessage>(type, bytes)) - 1;
+      } catch {
+        return;
+      }
+      decoded++;
+      expect(scanMessage(type, bytes).decodedBytes).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
+    }),
+    { numRuns: 20_000 },
+  );
+  expect(decoded).toBeGreaterThan(1000);
+});
