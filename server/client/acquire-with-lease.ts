@@ -6,13 +6,16 @@ import { isTransientFailure } from "./transient-failure.ts";
 import type { Timing } from "./timing.ts";
 
 export interface TurnOptions {
-  /** How long after this process's end the turn is over. */
+  /**
+   * The TTL of the lease behind the lock or leadership. If this process dies, the server releases the lock or
+   * leadership after this time. Defaults to 15 seconds.
+   */
   readonly ttlSeconds?: number;
-  /** Ends the waiting with the signal's reason. */
+  /** Cancels the wait. The call then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** A turn that has come: what the server answered, and the lease that it lasts as long as. */
+/** An acquired lock or leadership: the server's response, and the lease that holds it. */
 export interface Acquisition<T> {
   readonly lease: KeptLease;
   readonly response: T;
@@ -21,9 +24,10 @@ export interface Acquisition<T> {
 const DEFAULT_TTL_SECONDS = 15;
 
 /**
- * Makes a call that waits in the server until it is the caller's turn, with a lease of its own. When the connection breaks
- * while it waits, the call is made again with a new lease: the member that has lost us deletes what it holds for the old one,
- * and we cannot know when.
+ * Grants a lease and makes a call that blocks on the server until a lock or leadership is acquired.
+ *
+ * If the connection breaks during the wait, the call is repeated with a new lease. The old lease cannot be reused,
+ * because the member that lost the connection deletes the key for that lease at an unknown time.
  */
 export async function acquireWithLease<T>(
   client: LeaseClient,
@@ -41,7 +45,7 @@ export async function acquireWithLease<T>(
       return { lease, response: await call(lease.id, { timeoutMs: Infinity, signal: abortSignal }) };
     } catch (error) {
       const isLeaseLost = lease?.lost.aborted === true;
-      // If that fails, the lease ends by itself: nobody keeps it alive any more.
+      // If the revocation fails, the lease still expires, because it is not renewed.
       await lease?.revoke().catch(() => {});
       signal?.throwIfAborted();
       if (!isLeaseLost && !isTransientFailure(error) && !isDeadlineExceeded(error)) throw error;
@@ -50,7 +54,10 @@ export async function acquireWithLease<T>(
   }
 }
 
-/** What a leader took with it when it ended is never answered: the lease may have been granted, and then ends by itself. */
+/**
+ * Checks for a timeout. A request that was in flight when the leader failed never gets a response. If it did grant a
+ * lease, that lease expires unused.
+ */
 function isDeadlineExceeded(error: unknown): boolean {
   return error instanceof RpcError && error.code === Code.DEADLINE_EXCEEDED;
 }

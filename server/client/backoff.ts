@@ -1,4 +1,7 @@
-/** Pauses between attempts: each twice as long as the one before, up to a limit; from the start again after a success. */
+/**
+ * Exponential backoff between attempts. Each delay is twice the previous one, up to a limit. Call `reset` after a
+ * success.
+ */
 export class Backoff {
   readonly #firstMs: number;
   readonly #maxMs: number;
@@ -10,7 +13,7 @@ export class Backoff {
     this.#nextMs = firstMs;
   }
 
-  /** How long to wait now. */
+  /** Returns the next delay in milliseconds. */
   next(): number {
     const delayMs = this.#nextMs;
     this.#nextMs = Math.min(delayMs * 2, this.#maxMs);

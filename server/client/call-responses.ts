@@ -1,7 +1,9 @@
 import type { ClientDuplexStream, ClientReadableStream, ServiceError } from "@grpc/grpc-js";
 import { Code, RpcError } from "../rpc/status.ts";
 
-/** What a stream sends. Its failure is an RpcError; leaving the loop ends the call. */
+/**
+ * Yields the responses of a gRPC stream, and throws an RpcError if the stream fails. Leaving the loop cancels the call.
+ */
 export async function* callResponses<Response>(
   call: ClientReadableStream<Response> | ClientDuplexStream<unknown, Response>,
   onUnavailable: () => void = () => undefined,
@@ -11,17 +13,17 @@ export async function* callResponses<Response>(
   } catch (error) {
     if (!isServiceError(error)) throw error;
     const failure = toRpcError(error);
-    // A refusal, or an end that the caller asked for, says nothing against the endpoint.
+    // A rejected request, or a cancellation by the caller, does not mean that the endpoint has failed.
     if (failure.code === Code.UNAVAILABLE) onUnavailable();
     throw failure;
   } finally {
-    // Destroying the stream, as leaving the loop does, makes it report its own cancellation.
+    // Leaving the loop destroys the stream, which then emits an error for its own cancellation. Ignore that error.
     call.on("error", () => undefined);
     call.cancel();
   }
 }
 
-/** A failure of grpc-js in our terms. */
+/** Converts a grpc-js error to an RpcError. */
 export function toRpcError(error: ServiceError): RpcError {
   return new RpcError(error.code, error.details, { cause: error });
 }

@@ -7,47 +7,61 @@ import { callResponses, toRpcError } from "./call-responses.ts";
 import { Endpoints } from "./endpoints.ts";
 import { isRead, mayRetry } from "./retry.ts";
 
-/** How one call is made. */
+/** Options for a single gRPC call. */
 export interface CallOptions {
-  /** A unary call ends with deadline-exceeded after this; streams have no deadline unless they are given one. */
+  /**
+   * The time after which the call fails with `DEADLINE_EXCEEDED`. Defaults to 5 seconds for a unary call, including its
+   * retries. A stream has no deadline by default.
+   */
   readonly timeoutMs?: number;
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Ends the call with "canceled" when it is aborted; for a stream, use its `cancel`. */
+  /**
+   * Cancels a unary call, which then fails with `Code.CANCELED`. To cancel a stream, call its `cancel` method instead.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** What a server sends; leaving the loop, or `cancel`, ends the call. */
+/**
+ * A stream of responses from the server. Read it with `for await`. Leaving the loop or calling `cancel` cancels the
+ * call.
+ */
 export interface ResponseStream<Response> extends AsyncIterable<Response> {
   cancel(): void;
 }
 
-/** A call in which both sides send at will. */
+/** A bidirectional stream, on which the client and the server send messages independently. */
 export interface DuplexStream<Request, Response> extends ResponseStream<Response> {
-  /** Resolves when there is room for more. */
+  /**
+   * Sends a request, and resolves when the stream can accept another one. Errors are thrown by the loop that reads the
+   * responses.
+   */
   send(request: Request): Promise<void>;
-  /** Nothing more will be sent; the server ends the call when it has answered. */
+  /** Signals that no more requests follow. The server completes the call after it has sent its responses. */
   end(): void;
 }
 
 const DEFAULT_TIMEOUT_MS = 5000;
 const FIRST_PAUSE_MS = 20;
 const MAX_PAUSE_MS = 500;
-/** How long a connection may take if there are others to try. */
+/** How long to wait for a connection when there are other endpoints to try. */
 const CONNECT_TIMEOUT_MS = 1000;
-/** A read is not asked of the next endpoint before this time, however many there are. */
+/** The minimum time that a read waits for one endpoint before it tries the next, however many endpoints there are. */
 const MIN_ATTEMPT_MS = 500;
 
-/** Messages within messages in an answer: that to a txn has two a level, and etcd lets 128 levels through. */
+/**
+ * The deepest nesting of messages in a response. A Txn response nests two messages per level, and etcd allows 128
+ * levels.
+ */
 const MAX_RESPONSE_DEPTH = 300;
 
-/** How the messages of a method become bytes, and back. */
+/** The path of a gRPC method, with its request encoder and response decoder. */
 export interface Codec<I extends DescMessage, O extends DescMessage> {
   readonly path: string;
   readonly encode: (request: MessageInitShape<I>) => Buffer;
   readonly decode: (bytes: Buffer) => MessageShape<O>;
 }
 
-/** The codecs of a method, as grpc-js wants them. */
+/** Returns the codec of a method in the form that grpc-js expects. */
 export function methodCodec<I extends DescMessage, O extends DescMessage>(
   method: DescMethod & { readonly input: I; readonly output: O },
 ): Codec<I, O> {
@@ -59,7 +73,10 @@ export function methodCodec<I extends DescMessage, O extends DescMessage>(
   };
 }
 
-/** Asks the current endpoint and, where that is safe, the next ones until the deadline. */
+/**
+ * Makes a unary call to the current endpoint. If a retry is safe, it tries the other endpoints in order until the
+ * deadline.
+ */
 export async function callUnary<I extends DescMessage, O extends DescMessage>(
   endpoints: Endpoints,
   codec: Codec<I, O>,
@@ -81,7 +98,7 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
       const pauseMs = rounds === 0 ? 0 : Math.min(FIRST_PAUSE_MS * 2 ** (rounds - 1), MAX_PAUSE_MS);
       if (Date.now() + pauseMs >= deadline || options.signal?.aborted === true) throw error;
       await pause(pauseMs);
-      // A pause may end late. Another attempt would only say that the time is up, and not why.
+      // The timer may fire late. Another attempt would report only a timeout and hide the real error.
       if (Date.now() >= deadline) throw error;
     }
   }
@@ -94,7 +111,7 @@ async function connect(channel: Channel, deadline: number): Promise<void> {
   throw new RpcError(Code.UNAVAILABLE, `No connection established: ${target} does not respond`);
 }
 
-/** When one endpoint's turn ends, so that each gets one. */
+/** Returns the deadline for one attempt. The remaining time is divided so that every endpoint can be tried. */
 function nextAttemptDeadline(deadline: number, endpointCount: number): number {
   const nowMs = Date.now();
   return Math.min(deadline, nowMs + Math.max(MIN_ATTEMPT_MS, (deadline - nowMs) / endpointCount));
@@ -121,7 +138,9 @@ function callOnce<I extends DescMessage, O extends DescMessage>(
   });
 }
 
-/** Asks the current endpoint for a stream; a failure ends it, and the caller decides how to go on. */
+/**
+ * Opens a server stream on the current endpoint. A failed stream is not retried: the caller decides how to continue.
+ */
 export function callServerStream<I extends DescMessage, O extends DescMessage>(
   endpoints: Endpoints,
   codec: Codec<I, O>,
@@ -144,7 +163,7 @@ export function callServerStream<I extends DescMessage, O extends DescMessage>(
   };
 }
 
-/** The same for a stream in both directions. */
+/** Opens a bidirectional stream on the current endpoint. A failed stream is not retried. */
 export function callDuplexStream<I extends DescMessage, O extends DescMessage>(
   endpoints: Endpoints,
   codec: Codec<I, O>,
@@ -160,7 +179,7 @@ export function callDuplexStream<I extends DescMessage, O extends DescMessage>(
     deadlineOptions(options),
   );
   return {
-    // A stream that has ended resolves too: its end is told to whoever reads it.
+    // This also resolves if the stream has closed. The code that reads the responses gets the error.
     send: (request) => new Promise((resolve) => call.write(request, () => resolve())),
     end: () => call.end(),
     cancel: () => call.cancel(),

@@ -1,31 +1,40 @@
 import { checkServerIdentity } from "node:tls";
 import { credentials, experimental, type ChannelCredentials } from "@grpc/grpc-js";
 
-/** How the connection to a cluster is encrypted; PEM texts. */
+/** TLS settings with certificates in memory. `ca`, `cert` and `key` are PEM-encoded. */
 export interface ClientTls {
   readonly ca?: Uint8Array;
   readonly cert?: Uint8Array;
   readonly key?: Uint8Array;
-  /** The name that certificates must have instead of the endpoint's host: for one who knows a member by its address. */
+  /**
+   * The name to verify the server's certificate against. Defaults to the endpoint's host. Set it if you connect by an
+   * address that the certificate does not list.
+   */
   readonly serverName?: string;
-  /** `false`: any certificate is taken. For tests. */
+  /** Set to `false` to accept any server certificate. Use this only in tests. */
   readonly isVerified?: boolean;
 }
 
-/** The same as files that are read again and again: certificates that are renewed are used by the next connection. */
+/**
+ * TLS settings with certificates in PEM files. The client reloads the files periodically, so new connections use
+ * renewed certificates.
+ */
 export interface ClientTlsFiles {
   readonly caFile: string;
-  /** Both or none. */
+  /** The client certificate. Set both `certFile` and `keyFile`, or neither. */
   readonly certFile?: string;
   readonly keyFile?: string;
-  /** How often the files are looked at. */
+  /** The interval at which the files are reloaded. Defaults to 10 seconds. */
   readonly refreshMs?: number;
   readonly serverName?: string;
 }
 
 const REFRESH_MS = 10_000;
 
-/** `name` is what the certificate is checked for, an address too; grpc-js would check the name that it asks for. */
+/**
+ * Returns channel credentials that verify the server's certificate against `name`, which may be an IP address. By
+ * default, grpc-js would verify the name that it sends with SNI.
+ */
 export function channelCredentials(tls: ClientTls | ClientTlsFiles, name: string): ChannelCredentials {
   const verification = {
     rejectUnauthorized: !("isVerified" in tls) || tls.isVerified,

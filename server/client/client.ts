@@ -20,10 +20,10 @@ import { Endpoints, type Keepalive } from "./endpoints.ts";
 import { Login, type UserLogin } from "./login.ts";
 import { isTokenRejection } from "./transient-failure.ts";
 
-/** What a call fails with: whoever imports the client knows its failures, too. */
+/** The error type and status codes of failed calls, re-exported so that callers need only one import. */
 export { Code, RpcError } from "../rpc/status.ts";
 
-/** One method of a service, as a caller sees it. */
+/** The function type of one gRPC method: unary, server-streaming or bidirectional. */
 type Call<M> = M extends {
   methodKind: infer K;
   input: infer I extends DescMessage;
@@ -36,16 +36,19 @@ type Call<M> = M extends {
       : (options?: CallOptions) => DuplexStream<MessageInitShape<I>, MessageShape<O>>
   : never;
 
-/** The methods of a generated service, under their names in camel case. */
+/** The methods of a gRPC service, with their names in camel case. */
 export type Calls<S> = S extends GenService<infer M> ? { readonly [K in keyof M]: Call<M[K]> } : never;
 
 export interface ClientOptions {
-  /** Asked in this order: the first that is there is kept until it fails. */
+  /**
+   * The members to connect to, as `host:port` or as URLs. The client uses the first reachable endpoint until that one
+   * fails, and then moves to the next.
+   */
   readonly endpoints: readonly string[];
   readonly tls?: ClientTls | ClientTlsFiles;
-  /** Logs in with name and password, and again whenever the token is refused. */
+  /** The user to authenticate as. The client logs in again whenever the server rejects its token. */
   readonly user?: UserLogin;
-  /** How dead connections are noticed; if not given every 10 s, with 5 s to answer. */
+  /** The pings that detect dead connections. Defaults to one ping every 10 seconds, with a timeout of 5 seconds. */
   readonly keepalive?: Keepalive;
 }
 
@@ -54,8 +57,10 @@ const CONNECT_TIMEOUT_MS = 1000;
 const AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
 
 /**
- * A client of an etcd-compatible cluster. Failures are RpcErrors with the server's code and text. A read goes on at
- * the next endpoint when one is away; a change only if it was never sent, so that it cannot happen twice.
+ * A client for an etcd-compatible cluster. A failed call throws an `RpcError` with the server's code and message.
+ *
+ * If an endpoint is unavailable, a read is retried on the next one. A write is retried only if it cannot have taken
+ * effect, so it is never applied twice.
  */
 export class Client {
   readonly kv: Calls<typeof KV>;
@@ -66,7 +71,7 @@ export class Client {
   readonly auth: Calls<typeof Auth>;
   readonly lock: Calls<typeof Lock>;
   readonly election: Calls<typeof Election>;
-  /** What only Kvorum has. */
+  /** Kvorum's own membership service. etcd does not provide it. */
   readonly membership: Calls<typeof Membership>;
   readonly #endpoints: Endpoints;
   readonly #login: Login;
@@ -87,8 +92,11 @@ export class Client {
   }
 
   /**
-   * Waits until an endpoint is connected, leaving those that are not, and logs in. Only streams of a client with a user
-   * need it: they begin at once, with the token that there is. Fails with unavailable when every endpoint was tried.
+   * Waits until an endpoint is connected, skipping those that are unreachable, and then logs in. Rejects with
+   * `UNAVAILABLE` if no endpoint can be reached.
+   *
+   * You need this only before you open a raw stream on a client that has a `user`. A stream starts immediately with the
+   * current token and does not wait for a login.
    */
   async connect(): Promise<void> {
     for (let attempts = 0; !(await this.#endpoints.isConnected(CONNECT_TIMEOUT_MS)); attempts++) {
@@ -98,23 +106,29 @@ export class Client {
     await this.#login.ready();
   }
 
-  /** Goes on to the next endpoint: for a caller who sees that this one is of no use. */
+  /**
+   * Switches to the next endpoint. Call it if the current one is connected but unusable, for example because it has
+   * stopped responding.
+   */
   moveOn(): void {
     this.#endpoints.failOver(this.#endpoints.current);
   }
 
-  /** Makes the next call log in again: for a caller who was told by a stream that the token is refused. */
+  /**
+   * Discards the auth token, so that the next unary call or `connect` logs in again. Call it if a response on a stream
+   * reports that the token was rejected.
+   */
   forgetLogin(): void {
     this.#login.forget();
   }
 
-  /** Ends the connections; calls under way fail. */
+  /** Closes all connections. Calls in progress fail. */
   close(): void {
     this.#endpoints.close();
   }
 }
 
-/** What every call goes through. */
+/** The endpoints and the login that all calls share. */
 interface Connection {
   readonly endpoints: Endpoints;
   readonly login: Login;
@@ -154,7 +168,7 @@ function withToken(options: CallOptions, token: CallOptions["metadata"]): CallOp
   return { ...options, metadata: { ...token, ...options.metadata } };
 }
 
-/** The stream, whose end makes the next call log in again if it was the token that was refused. */
+/** Wraps a stream so that the token is discarded if the stream fails because the server rejected it. */
 function withTokenInvalidation<S extends ResponseStream<unknown>>(login: Login, stream: S): S {
   const iterate = async function* (): AsyncGenerator<unknown> {
     try {

@@ -1,10 +1,10 @@
 /**
- * The history that a watch or a read was to begin with is gone. Changes may have been missed: read the present state,
- * then watch from the revision of that answer on.
+ * Thrown when a watch or a read needs a revision that has been compacted. You may have missed changes. To recover, read
+ * the current state, and then watch from the revision after that read.
  */
 export class CompactedError extends Error {
   override readonly name = "CompactedError";
-  /** What is still there begins here; undefined where the server does not say it. */
+  /** The oldest revision that is still available, or undefined if the server did not report it. */
   readonly compactRevision: number | undefined;
 
   constructor(compactRevision?: number, options?: ErrorOptions) {

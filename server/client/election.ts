@@ -15,7 +15,7 @@ import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";
 import { resumingStream } from "./resuming-stream.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
-/** What elections need of a client. */
+/** The part of `Client` that elections use. */
 export interface ElectionClient extends LeaseClient {
   readonly election: {
     campaign(request: MessageInitShape<typeof CampaignRequestSchema>, options?: CallOptions): Promise<CampaignResponse>;
@@ -25,25 +25,31 @@ export interface ElectionClient extends LeaseClient {
   };
 }
 
-/** An election that was won: until `resign`, or until `lost` is aborted. */
+/**
+ * The leadership that a candidate has won. It lasts until you call `resign` or `lost` is aborted. With `await using`,
+ * you resign at the end of the scope.
+ */
 export interface Leadership extends AsyncDisposable {
   readonly leaseId: bigint;
-  /** Stop leading when this is aborted: somebody else may lead soon. */
+  /**
+   * Aborted when the leadership ends or may have ended. Stop acting as the leader then, because another candidate may
+   * be elected.
+   */
   readonly lost: AbortSignal;
-  /** Changes the value that observers see. */
+  /** Publishes a new value to observers, without a new election. */
   proclaim(value: string): Promise<void>;
   resign(): Promise<void>;
 }
 
-/** Who leads, and the value that he proclaims. */
+/** The leader of an election and the value that it has published. */
 export interface Leader {
   readonly value: string;
   readonly leaseId: bigint;
-  /** Grows with each new leader and each new value. */
+  /** The revision at which the value was published. It increases with each new leader and each new value. */
   readonly revision: number;
 }
 
-/** Waits until this candidate leads. */
+/** Enters the election `name` and waits until this candidate is the leader. Observers then see `value`. */
 export async function campaign(
   client: ElectionClient,
   name: string,
@@ -59,7 +65,7 @@ export async function campaign(
 }
 
 function makeLeadership(client: ElectionClient, lease: KeptLease, leader: LeaderKey | undefined): Leadership {
-  // With its lease goes the candidate's key.
+  // Revoking the lease deletes the candidate's key.
   const resign = (): Promise<void> => lease.revoke();
   return {
     leaseId: lease.id,
@@ -72,10 +78,10 @@ function makeLeadership(client: ElectionClient, lease: KeptLease, leader: Leader
   };
 }
 
-/** What etcd says when nobody leads. */
+/** etcd's error message for an election without a leader. */
 const NO_LEADER = "election: no leader";
 
-/** Who leads now; undefined if nobody does. */
+/** Returns the current leader of the election `name`, or undefined if it has none. */
 export async function currentLeader(client: ElectionClient, name: string): Promise<Leader | undefined> {
   try {
     return toLeader((await client.election.leader({ name: encodeUtf8(name) })).kv);
@@ -85,7 +91,10 @@ export async function currentLeader(client: ElectionClient, name: string): Promi
   }
 }
 
-/** Who leads now, and then each new leader and value, across broken connections; ends with the signal. */
+/**
+ * Yields the current leader of the election `name`, and then each new leader or value. It reconnects after a broken
+ * connection, and returns without an error when `signal` is aborted.
+ */
 export async function* observeLeaders(
   client: ElectionClient,
   name: string,
@@ -95,7 +104,7 @@ export async function* observeLeaders(
   let lastRevision = 0;
   yield* resumingStream({ client, timing, signal }, async function* () {
     for await (const leader of observeOnce(client, name, signal)) {
-      // A new connection begins with the leader that was told already.
+      // A new stream starts with the current leader, which may have been yielded already.
       if (leader.revision <= lastRevision) continue;
       lastRevision = leader.revision;
       yield leader;
@@ -103,7 +112,7 @@ export async function* observeLeaders(
   });
 }
 
-/** The leaders that one connection tells of. */
+/** Yields the leaders that one Observe stream reports. */
 async function* observeOnce(client: ElectionClient, name: string, signal?: AbortSignal): AsyncGenerator<Leader, void> {
   const stream = client.election.observe({ name: encodeUtf8(name) });
   const cancel = (): void => stream.cancel();

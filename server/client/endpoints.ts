@@ -4,38 +4,47 @@ import { channelCredentials, type ClientTls, type ClientTlsFiles } from "./clien
 
 export type { ClientTls } from "./client-tls.ts";
 
-/** Pings by which a connection that has died is noticed while calls are under way on it; etcd takes one every five seconds. */
+/**
+ * Settings for the pings that detect a dead connection while calls are in progress. `timeMs` is the interval between
+ * pings. By default, etcd accepts at most one ping every 5 seconds.
+ */
 export interface Keepalive {
   readonly timeMs: number;
-  /** How long the answer may take. */
+  /** How long to wait for the response to a ping before the connection counts as dead. */
   readonly timeoutMs: number;
 }
 
 const DEFAULT_KEEPALIVE: Keepalive = { timeMs: 10_000, timeoutMs: 5000 };
 
 export interface EndpointsOptions {
-  /** Endpoints as `host:port` or as URLs. A URL says by itself whether there is TLS; without one there is if `tls` is given. */
+  /**
+   * Endpoints as `host:port` or as URLs. The scheme of a URL decides whether TLS is used. An endpoint without a scheme
+   * uses TLS if `tls` is set.
+   */
   readonly endpoints: readonly string[];
   readonly tls?: ClientTls | ClientTlsFiles | undefined;
   readonly keepalive?: Keepalive | undefined;
 }
 
-/** Answers may be as large as a range is; the server limits requests. */
+/** Message sizes are unlimited, because a range response can have any size and the server limits requests itself. */
 const CHANNEL_OPTIONS = {
   "grpc.max_receive_message_length": -1,
   "grpc.max_send_message_length": -1,
   "grpc.enable_channelz": 0,
-  // The failover is ours: an endpoint that is away must say so at once and be tried again soon.
+  // This client does its own failover, so an unreachable endpoint must fail fast and be dialed again soon.
   "grpc.initial_reconnect_backoff_ms": 100,
   "grpc.max_reconnect_backoff_ms": 1000,
 };
 
-/** Node takes no address as the name that a client asks a TLS server for (RFC 6066); this one stands for "none". */
+/**
+ * A placeholder SNI name for endpoints that are IP addresses. Node does not accept an IP address as the server name
+ * (RFC 6066).
+ */
 const NO_SERVER_NAME = "address.invalid";
 
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;
 
-/** The members that a client may talk to, and the one that it talks to now. */
+/** The gRPC channels to all endpoints of a client, one of which is in use. */
 export class Endpoints {
   readonly #channels: readonly Channel[];
   #current = 0;
@@ -50,7 +59,7 @@ export class Endpoints {
     this.#channels = endpoints.map((endpoint) => {
       const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !/^(http|unix):/.test(endpoint));
       const target = grpcTarget(endpoint);
-      // grpc-js would send even these to $https_proxy. Go's clients never do.
+      // grpc-js would send even loopback connections through $https_proxy. Go clients never do.
       const channelOptions = LOOPBACK.test(parseHost(target)) ? { ...common, "grpc.enable_http_proxy": 0 } : common;
       if (!isSecure) return new Channel(target, credentials.createInsecure(), channelOptions);
       const name = tls?.serverName ?? parseHost(target);
@@ -69,8 +78,8 @@ export class Endpoints {
   }
 
   /**
-   * Waits until a connection is there or is refused; resolves with false if neither happens in time. An address where
-   * nobody answers would otherwise use up the time of the whole call.
+   * Waits until the channel has connected or failed to connect. Resolves with false on a timeout. Without this limit,
+   * an unresponsive address would use up the deadline of the whole call.
    */
   static async waitForDialResult(channel: Channel, timeoutMs: number): Promise<boolean> {
     const deadline = Date.now() + timeoutMs;
@@ -84,14 +93,14 @@ export class Endpoints {
     }
   }
 
-  /** Whether the current one is connected now; waits as long as it takes to know, but not longer than this. */
+  /** Checks whether the current endpoint is connected. Waits up to `timeoutMs` for a connection attempt to finish. */
   async isConnected(timeoutMs: number): Promise<boolean> {
     const channel = this.current;
     await Endpoints.waitForDialResult(channel, timeoutMs);
     return channel.getChannel().getConnectivityState(true) === connectivityState.READY;
   }
 
-  /** Goes on to the next one, unless another call that failed here has done so already. */
+  /** Switches to the next endpoint, unless another call that failed on the same channel has already switched. */
   failOver(failed: Channel): void {
     if (failed === this.current) this.#current = (this.#current + 1) % this.#channels.length;
   }
@@ -107,7 +116,7 @@ function grpcTarget(endpoint: string): string {
   return scheme === "" ? endpoint : rest.replace(/\/$/, "");
 }
 
-/** The host of `host:port`, of `[address]:port`, or all of it. */
+/** Returns the host of `host:port` or `[address]:port`. Any other target is returned unchanged. */
 function parseHost(target: string): string {
   const [, bracketed, plain] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
   return bracketed ?? plain ?? target;

@@ -1,16 +1,16 @@
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 
-/** A key with its value, as a key space shows it. */
+/** A key with its value and metadata, as a `KeySpace` returns it. */
 export class Entry {
-  /** Without the key space's prefix. */
+  /** The key, without the prefix of the key space. */
   readonly key: string;
   readonly value: Uint8Array;
-  /** The revision of the last change, and of the one that made the key. */
+  /** The revision at which the key was last modified. `createRevision` is the one at which it was created. */
   readonly modRevision: number;
   readonly createRevision: number;
-  /** Changes since it was made, from 1 on. */
+  /** The number of writes to the key since it was created. A new key has version 1. */
   readonly version: number;
-  /** 0n: none. */
+  /** The ID of the lease that the key is attached to, or `0n` if it has none. */
   readonly leaseId: bigint;
 
   constructor(kv: KeyValue, prefixBytes: number) {
@@ -22,12 +22,12 @@ export class Entry {
     this.leaseId = kv.lease;
   }
 
-  /** The value as text. */
+  /** The value, decoded as UTF-8. */
   get text(): string {
     return new TextDecoder().decode(this.value);
   }
 
-  /** The value as what JSON.stringify made. */
+  /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. */
   json(): unknown {
     return JSON.parse(this.text);
   }

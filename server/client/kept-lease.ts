@@ -13,7 +13,7 @@ import { isTransientFailure } from "./transient-failure.ts";
 import { renewalPeriodMs } from "./renewal-period.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
-/** What a lease needs of a client. */
+/** The part of `Client` that a lease uses. */
 export interface LeaseClient {
   readonly lease: {
     leaseGrant(request: MessageInitShape<typeof LeaseGrantRequestSchema>): Promise<LeaseGrantResponse>;
@@ -28,23 +28,25 @@ export interface LeaseClient {
 
 export interface LeaseOptions {
   readonly ttlSeconds: number;
-  /** Chosen by the server if none is given. */
+  /** The ID of the new lease. By default, the server chooses one. */
   readonly id?: bigint;
 }
 
 /**
- * A lease that lives as long as this process keeps it alive, across broken connections and members that end. `lost` tells
- * when it does not live any more: it is aborted at the latest when the server may have let it expire, so whoever holds a
- * lock by it stops in time.
+ * A lease that the client renews in the background, across broken connections and member failures. Create one with
+ * `KeptLease.grant`.
+ *
+ * The `lost` signal is aborted no later than the earliest time at which the server could expire the lease. Code that
+ * holds a lock through the lease can therefore stop in time.
  */
 export class KeptLease {
   readonly id: bigint;
-  /** What the server granted: at least what was asked for. */
+  /** The TTL that the server granted, which is at least the requested one. */
   readonly ttlSeconds: number;
   readonly #client: LeaseClient;
   readonly #timing: Timing;
   readonly #lostController = new AbortController();
-  /** The lease lives at least until here. */
+  /** The monotonic time before which the lease cannot expire. */
   #aliveUntilMs: number;
 
   private constructor(client: LeaseClient, timing: Timing, grant: LeaseGrantResponse, sentAtMs: number) {
@@ -57,7 +59,7 @@ export class KeptLease {
     void this.#watchDeadline();
   }
 
-  /** Takes a lease and keeps it from then on. */
+  /** Creates a lease, and renews it until it is revoked, stopped or lost. */
   static async grant(
     client: LeaseClient,
     { ttlSeconds, id = 0n }: LeaseOptions,
@@ -69,23 +71,29 @@ export class KeptLease {
     return new KeptLease(client, timing, grant, sentAtMs);
   }
 
-  /** Aborted, with the reason, when the lease has ended or must be taken to have ended. */
+  /**
+   * Aborted when the lease is revoked or stopped, has expired, or may have expired. The signal's `reason` is an Error
+   * that describes the cause.
+   */
   get lost(): AbortSignal {
     return this.#lostController.signal;
   }
 
-  /** Ends the lease and deletes the keys that are attached to it. */
+  /**
+   * Revokes the lease, which deletes the keys that are attached to it. It also succeeds if the lease has already
+   * expired.
+   */
   async revoke(): Promise<void> {
     this.#markLost("the lease was revoked");
     try {
       await this.#client.lease.leaseRevoke({ ID: this.id });
     } catch (error) {
-      // It has expired in the meantime: the same end.
+      // NOT_FOUND means that the lease has already expired, which has the same effect.
       if (!(error instanceof RpcError) || error.code !== Code.NOT_FOUND) throw error;
     }
   }
 
-  /** Keeps it alive no more; it ends by itself after its time to live. */
+  /** Stops renewing the lease and aborts `lost`. The lease and its keys remain on the server until the TTL runs out. */
   stop(): void {
     this.#markLost("the client has stopped renewing the lease");
   }
@@ -120,7 +128,7 @@ export class KeptLease {
     return renewalPeriodMs(this.ttlSeconds);
   }
 
-  /** Asks and waits, in turns, on one connection; ends when that does not answer in time. */
+  /** Sends renewals on one stream, one at a time, until the stream closes or a response is late. */
   async #renewOnOneStream(onRenewed: () => void): Promise<void> {
     const stream = this.#client.lease.leaseKeepAlive();
     const cancel = (): void => stream.cancel();
@@ -143,7 +151,10 @@ export class KeptLease {
     }
   }
 
-  /** Undefined if the connection has ended, or is of no use: then the next endpoint's turn has come. */
+  /**
+   * Waits for the next response, and returns undefined if the stream has closed. If the response is late, it cancels
+   * the stream and switches to the next endpoint.
+   */
   async #nextResponse(
     responses: AsyncIterator<LeaseKeepAliveResponse>,
     stream: { cancel(): void },

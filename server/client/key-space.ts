@@ -9,9 +9,14 @@ import { toCompare, toRequestOp, valueBytes, type KeyEncoder, type Transaction }
 import { watchChanges } from "./watch-changes.ts";
 
 export interface ReadOptions {
-  /** The state as it was then; none: now. */
+  /**
+   * The revision to read. Defaults to the current one. If it has been compacted, the read throws a `CompactedError`.
+   */
   readonly revision?: number;
-  /** Answered by the member that is asked, without asking the others: faster, and perhaps behind. */
+  /**
+   * If true, the member responds from its own data without contacting the others. The read is faster, but may be stale.
+   * By default, reads are linearizable.
+   */
   readonly isSerializable?: boolean;
 }
 
@@ -19,50 +24,59 @@ export interface ListOptions extends ReadOptions {
   readonly limit?: number;
 }
 
-/** Some entries, as they were at one revision. */
+/** The result of `KeySpace.list`: the matching entries, all read at one revision. */
 export interface Listing {
   readonly entries: readonly Entry[];
-  /** To watch from: pass `revision + 1`. */
+  /**
+   * The store's revision when it served the read. After listing the current state, watch from `revision + 1` to receive
+   * every later change.
+   */
   readonly revision: number;
-  /** There are more than the limit let through. */
+  /** Whether more keys matched than `limit` allowed. */
   readonly hasMore: boolean;
 }
 
-/** What happened to a key. */
+/** A put or a delete of one key. `previous` is set only if the watch has `withPrevious` and the key existed before. */
 export type Change =
   | { readonly kind: "put"; readonly key: string; readonly entry: Entry; readonly previous: Entry | undefined }
   | { readonly kind: "delete"; readonly key: string; readonly previous: Entry | undefined };
 
-/** All changes of one revision or of several; none: nothing has happened up to there. */
+/**
+ * All changes of one or more revisions, up to `revision`. An empty `changes` is a progress report: nothing else has
+ * changed up to that revision.
+ */
 export interface Changes {
   readonly revision: number;
   readonly changes: readonly Change[];
 }
 
 export interface WatchKeysOptions {
-  /** One key. Neither this nor `under`: all keys of the space. */
+  /** Watches this key only. If neither `key` nor `under` is set, the watch covers the whole key space. */
   readonly key?: string;
-  /** All keys that begin with this. */
+  /** Watches all keys that start with this prefix. Ignored if `key` is set. */
   readonly under?: string;
-  /** The first revision that is wanted; none: from now on. */
+  /** The first revision to deliver. By default, the watch delivers only changes made after it starts. */
   readonly fromRevision?: number;
-  /** Fill in `previous`. */
+  /** If true, each change includes the key's earlier entry in `previous`. */
   readonly withPrevious?: boolean;
-  /** Tell of progress while nothing changes. */
+  /** If true, the watch also yields periodic progress reports, which have no changes. */
   readonly withProgress?: boolean;
   readonly signal?: AbortSignal;
 }
 
-/** What a transaction came to. */
+/** The result of `KeySpace.transact`. */
 export interface TransactionResult {
-  /** Whether the conditions held. */
+  /** True if all conditions held and `do` ran. False if `otherwise` ran. */
   readonly succeeded: boolean;
   readonly revision: number;
-  /** What the gets found, in their order. */
+  /** The results of the `get` operations that ran, in order. An element is undefined if its key does not exist. */
   readonly found: readonly (Entry | undefined)[];
 }
 
-/** The keys under a prefix, as if there were no others: names go in and come out without it. */
+/**
+ * Reads, writes and watches the keys under one prefix. The prefix is added to every key that you pass in, and removed
+ * from every key that is returned.
+ */
 export class KeySpace {
   readonly #client: Client;
   readonly #prefix: string;
@@ -77,7 +91,7 @@ export class KeySpace {
       encodeKey: (key) => valueBytes(prefix + key),
       prefixRange: (under) => {
         const key = valueBytes(prefix + under);
-        // No key is empty; the range of all begins with the smallest that there can be.
+        // An empty key is invalid, so the range of all keys starts at the smallest valid key, a zero byte.
         return key.length === 0
           ? { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
           : { key, rangeEnd: prefixEnd(key) };
@@ -85,7 +99,7 @@ export class KeySpace {
     };
   }
 
-  /** The space of the names below a prefix of this one. */
+  /** Returns a nested key space, whose prefix is this one's followed by `prefix`. */
   under(prefix: string): KeySpace {
     return new KeySpace(this.#client, this.#prefix + prefix);
   }
@@ -94,23 +108,29 @@ export class KeySpace {
     return (await this.#range({ key: this.#keyEncoder.encodeKey(key) }, options)).entries[0];
   }
 
-  /** The entries whose keys begin with a prefix, by key; all of them for "". */
+  /** Returns the entries whose keys start with `under`, sorted by key. By default, it lists the whole key space. */
   list(under = "", { limit = 0, ...options }: ListOptions = {}): Promise<Listing> {
     return this.#range({ ...this.#keyEncoder.prefixRange(under), limit: BigInt(limit) }, options);
   }
 
-  /** Writes, and tells the revision of it. */
+  /**
+   * Sets the value of a key, and returns the revision of the write. With `leaseId`, the key is deleted when that lease
+   * expires or is revoked.
+   */
   async put(key: string, value: string | Uint8Array, { leaseId = 0n }: { leaseId?: bigint } = {}): Promise<number> {
     const request = { key: this.#keyEncoder.encodeKey(key), value: valueBytes(value), lease: leaseId };
     return Number((await this.#client.kv.put(request)).header?.revision);
   }
 
-  /** Whether there was one. */
+  /** Deletes a key, and returns whether it existed. */
   async delete(key: string): Promise<boolean> {
     return (await this.#client.kv.deleteRange({ key: this.#keyEncoder.encodeKey(key) })).deleted > 0n;
   }
 
-  /** Deletes what begins with a prefix, and tells how many that were. */
+  /**
+   * Deletes all keys that start with `under`, and returns how many were deleted. An empty string deletes the whole key
+   * space.
+   */
   async deleteUnder(under: string): Promise<number> {
     return Number((await this.#client.kv.deleteRange(this.#keyEncoder.prefixRange(under))).deleted);
   }
@@ -129,8 +149,11 @@ export class KeySpace {
   }
 
   /**
-   * All changes in order, each once, across broken connections and members that end. Ends when the loop is left or the
-   * signal is aborted; with a CompactedError if history that is still to come is gone.
+   * Yields every change once and in order, across broken connections and member failures. To stop watching, leave the
+   * loop or abort `signal`.
+   *
+   * Throws a `CompactedError` if changes were compacted before they could be delivered, and a `WatchRefusedError` if
+   * the server rejects the watch.
    */
   async *watch(options: WatchKeysOptions = {}): AsyncGenerator<Changes, void> {
     const { key, under = "", fromRevision, withPrevious = false, withProgress = false, signal } = options;

@@ -5,24 +5,36 @@ import type { LeaseClient } from "./kept-lease.ts";
 import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
-/** What a lock needs of a client. */
+/** The part of `Client` that a lock uses. */
 export interface LockClient extends LeaseClient {
   readonly lock: {
     lock(request: MessageInitShape<typeof LockRequestSchema>, options?: CallOptions): Promise<LockResponse>;
   };
 }
 
-/** A lock that is held until `release`, or until `lost` is aborted. */
+/**
+ * A lock that you hold until you call `release` or `lost` is aborted. With `await using`, it is released at the end of
+ * the scope.
+ */
 export interface HeldLock extends AsyncDisposable {
-  /** Exists as long as the lock is held: a transaction that compares it writes only under the lock. */
+  /**
+   * A key that exists for as long as the lock is held. To write only while you hold the lock, make a transaction
+   * conditional on this key.
+   */
   readonly key: Uint8Array;
   readonly leaseId: bigint;
-  /** Stop what the lock protects when this is aborted: somebody else may hold it soon. */
+  /**
+   * Aborted when the lock is released or may have been lost. Stop the protected work then, because another client may
+   * acquire the lock.
+   */
   readonly lost: AbortSignal;
   release(): Promise<void>;
 }
 
-/** Waits for a lock by name, first come, first served, among all clients of the cluster in all languages. */
+/**
+ * Waits for the lock `name` and acquires it. Waiters are served in the order of their arrival. The lock is shared with
+ * all clients of the cluster, in any language.
+ */
 export async function acquireLock(
   client: LockClient,
   name: string,
@@ -33,7 +45,7 @@ export async function acquireLock(
   const sendLock = (lease: bigint, callOptions: CallOptions): Promise<LockResponse> =>
     client.lock.lock({ name: nameBytes, lease }, callOptions);
   const { lease, response } = await acquireWithLease(client, options, sendLock, timing);
-  // With its lease goes the lock's key.
+  // Revoking the lease deletes the lock's key.
   const release = (): Promise<void> => lease.revoke();
   return { key: response.key, leaseId: lease.id, lost: lease.lost, release, [Symbol.asyncDispose]: release };
 }

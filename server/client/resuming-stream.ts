@@ -3,17 +3,18 @@ import { isAborted } from "./is-aborted.ts";
 import { isTransientFailure } from "./transient-failure.ts";
 import type { Timing } from "./timing.ts";
 
-/** What goes on with a stream, and until when. */
+/** The dependencies of `resumingStream`. */
 export interface ResumingStreamOptions {
   readonly client: { connect(): Promise<void> };
   readonly timing: Timing;
-  /** Ends it without an error. */
+  /** Stops the stream without an error. */
   readonly signal: AbortSignal | undefined;
 }
 
 /**
- * What one stream after the other tells: whenever one ends, or fails in a way that may pass, the next one begins after a
- * pause, at the next endpoint if need be. What is undefined says only that there is progress: then pauses are short again.
+ * Yields the items of a series of streams. When a stream closes or fails with a transient error, the next one is opened
+ * after a backoff, on another endpoint if necessary. An undefined item is not yielded: it only signals progress, which
+ * resets the backoff.
  */
 export async function* resumingStream<T>(
   { client, timing, signal }: ResumingStreamOptions,

@@ -1,6 +1,6 @@
 import { Code, type RpcError } from "../rpc/status.ts";
 
-/** Methods that change nothing: trying them again is always safe. Txn is among the others, whatever is in it. */
+/** Read-only methods, which are always safe to retry. Txn counts as a write, whatever it contains. */
 const READ_METHODS = new Set([
   "/etcdserverpb.KV/Range",
   "/etcdserverpb.Lease/LeaseTimeToLive",
@@ -11,17 +11,20 @@ const READ_METHODS = new Set([
   "/etcdserverpb.Maintenance/HashKV",
 ]);
 
-/** What grpc-js, and we for it, say when a call never left this process. */
+/** The error messages, from grpc-js or from this client, of a call that was never sent. */
 const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to connect)/;
-/** A learner refuses what needs a voter before it does anything. */
+/** The error with which a learner rejects a request that needs a voter. The request has had no effect. */
 const REFUSED_BY_LEARNER = "rpc not supported for learner";
 
-/** Methods that change nothing: a member that stays silent may be left for another one before the deadline. */
+/** Checks whether a method is read-only. Such a call may move on from an unresponsive member before its deadline. */
 export function isRead(path: string): boolean {
   return READ_METHODS.has(path);
 }
 
-/** Whether another endpoint may be asked: a change only if it cannot have happened. */
+/**
+ * Checks whether a failed call may be retried on another endpoint. A write is retried only if it cannot have taken
+ * effect.
+ */
 export function mayRetry(path: string, error: RpcError, hasTriedAllEndpoints: boolean): boolean {
   if (error.message.endsWith(REFUSED_BY_LEARNER)) return !hasTriedAllEndpoints;
   if (error.code === Code.DEADLINE_EXCEEDED) return READ_METHODS.has(path);

@@ -1,14 +1,14 @@
 import { after } from "../timers/after.ts";
 
-/** The time that a client lives by: real, or a test's. */
+/** The clock and timer that the client uses. Tests can supply their own. */
 export interface Timing {
-  /** Monotonic. */
+  /** Returns the time on a monotonic clock, in milliseconds. */
   nowMs(): number;
-  /** Resolves after this time, or at once when the signal is aborted. */
+  /** Resolves after `ms` milliseconds, or as soon as `signal` is aborted. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
-/** The time of this process. */
+/** The real clock and timers of this process. */
 export const realTiming: Timing = {
   nowMs: () => performance.now(),
   sleep: (ms, signal) =>

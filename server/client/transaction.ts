@@ -6,35 +6,41 @@ import {
   type RequestOpSchema,
 } from "../proto/gen/rpc_pb.js";
 
-/** What must be so for a transaction to do what `do` says; else it does what `otherwise` says. */
+/**
+ * A condition of a transaction. It tests whether a key exists, has a given value, or was last modified at a given
+ * revision.
+ */
 export type Condition =
   | { readonly key: string; readonly exists: boolean }
   | { readonly key: string; readonly value: string | Uint8Array }
-  /** The key has not changed since the entry with this revision was read. */
+  /** Holds if the key has not changed since you read the entry with this `modRevision`. */
   | { readonly key: string; readonly modRevision: number };
 
-/** What a transaction does. */
+/** An operation of a transaction: put, delete or get one key, or delete all keys under a prefix. */
 export type Operation =
   | { readonly put: string; readonly value: string | Uint8Array; readonly leaseId?: bigint }
   | { readonly delete: string }
   | { readonly deleteUnder: string }
   | { readonly get: string };
 
-/** All or nothing, at one revision. */
+/**
+ * An atomic transaction, whose writes share one revision. If all conditions in `when` hold, it runs the operations in
+ * `do`. If not, it runs those in `otherwise`.
+ */
 export interface Transaction {
-  /** All of them have to hold. */
+  /** The conditions, all of which must hold. Without conditions, `do` always runs. */
   readonly when?: readonly Condition[];
   readonly do?: readonly Operation[];
   readonly otherwise?: readonly Operation[];
 }
 
-/** How the names of a key space are written on the wire. */
+/** Converts the keys and prefixes of a key space to the bytes that are sent to the server. */
 export interface KeyEncoder {
   readonly encodeKey: (key: string) => Uint8Array;
   readonly prefixRange: (prefix: string) => { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 }
 
-/** A condition on the wire. */
+/** Converts a condition to etcd's Compare message. */
 export function toCompare(condition: Condition, { encodeKey }: KeyEncoder): MessageInitShape<typeof CompareSchema> {
   const key = encodeKey(condition.key);
   if ("exists" in condition) {
@@ -49,7 +55,7 @@ export function toCompare(condition: Condition, { encodeKey }: KeyEncoder): Mess
   return { key, result: Result.EQUAL, target: Target.VALUE, targetUnion: { case: "value", value } };
 }
 
-/** An operation on the wire. */
+/** Converts an operation to etcd's RequestOp message. */
 export function toRequestOp(operation: Operation, keyEncoder: KeyEncoder): MessageInitShape<typeof RequestOpSchema> {
   const { encodeKey, prefixRange } = keyEncoder;
   if ("put" in operation) {
@@ -66,7 +72,7 @@ export function toRequestOp(operation: Operation, keyEncoder: KeyEncoder): Messa
   return { request: { case: "requestRange", value: { key: encodeKey(operation.get) } } };
 }
 
-/** Texts are UTF-8. */
+/** Encodes a string as UTF-8, and returns bytes unchanged. */
 export function valueBytes(value: string | Uint8Array): Uint8Array {
   return typeof value === "string" ? new TextEncoder().encode(value) : value;
 }

@@ -1,17 +1,22 @@
 import { Code, RpcError } from "../rpc/status.ts";
 
-/** How calls end when a member goes away, is cut off, or has no leader: another attempt, elsewhere or later, may succeed. */
+/**
+ * The codes with which calls fail when a member stops, is partitioned, or has no leader. A retry may succeed later or
+ * on another member.
+ */
 const TRANSIENT_CODES: ReadonlySet<Code> = new Set([Code.UNAVAILABLE, Code.INTERNAL, Code.CANCELED, Code.ABORTED]);
 
-/** Whether a failure may pass by itself. A refusal is an answer, and stays one. */
+/** Checks whether a retry may succeed after this error. Any other rejection by the server is final. */
 export function isTransientFailure(error: unknown): boolean {
   return error instanceof RpcError && (TRANSIENT_CODES.has(error.code) || isTokenRejection(error));
 }
 
-/** Texts of etcd that say that a token, not the user, is refused: a new login is all that it takes. */
+/** etcd's error messages for a rejected token, as opposed to a rejected user. A new login resolves them. */
 const TOKEN_ERRORS = ["etcdserver: invalid auth token", "etcdserver: revision of auth store is old"];
 
-/** Whether the text or the failure says that the token has expired, or that the users have changed since the login. */
+/**
+ * Checks whether an error or a message means that the token has expired, or that users have changed since the login.
+ */
 export function isTokenRejection(failure: unknown): boolean {
   const text = failure instanceof RpcError ? failure.message : failure;
   return typeof text === "string" && TOKEN_ERRORS.some((message) => text.includes(message));

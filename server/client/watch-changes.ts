@@ -9,30 +9,30 @@ import { realTiming, type Timing } from "./timing.ts";
 import { nextRevisionAfter } from "./watch-position.ts";
 import { WatchRefusedError } from "./watch-refused-error.ts";
 
-/** What is watched, and from where on. */
+/** The keys to watch and the revision to start from. */
 export interface WatchOptions {
   readonly key: Uint8Array;
-  /** Exclusive; none for the one key. */
+  /** The exclusive end of the key range. Omit it to watch only `key`. For a prefix, use `prefixEnd`. */
   readonly rangeEnd?: Uint8Array;
-  /** The first revision wanted; none: what comes after the watch was made. */
+  /** The first revision to deliver. By default, the watch delivers only changes made after it is created. */
   readonly startRevision?: number;
-  /** Events carry the value before them. */
+  /** If true, each event includes the key's previous value. */
   readonly prevKv?: boolean;
-  /** Batches without events come now and then and tell how far the watch has come. */
+  /** If true, the watch also yields periodic batches without events, which report the revision that it has reached. */
   readonly progressNotify?: boolean;
   readonly filters?: readonly WatchCreateRequest_FilterType[];
-  /** Ends the loop without an error. */
+  /** Stops the watch without an error. */
   readonly signal?: AbortSignal;
 }
 
-/** All changes of one revision, or of several; without events: nothing happened up to the revision. */
+/** All events of one or more revisions. A batch without events is a progress report. */
 export interface WatchBatch {
-  /** All changes up to here have been seen. */
+  /** The revision up to which all changes have been delivered. */
   readonly revision: number;
   readonly events: readonly Event[];
 }
 
-/** What a watch needs of a client. */
+/** The part of `Client` that a watch uses. */
 export interface WatchClient {
   readonly watch: {
     watch(options?: CallOptions): DuplexStream<MessageInitShape<typeof WatchRequestSchema>, WatchResponse>;
@@ -41,13 +41,18 @@ export interface WatchClient {
   forgetLogin(): void;
 }
 
-/** A member without a leader ends the watch, instead of leaving it without events for as long as it is cut off. */
+/**
+ * Makes a member without a leader cancel the watch. Otherwise the watch would receive no events for as long as that
+ * member is partitioned.
+ */
 const REQUIRE_LEADER = { hasleader: "true" };
 
 /**
- * All changes in order, each exactly once, however often the connection breaks: the watch is made again, at the next
- * endpoint if need be, from the revision after the last one that was seen. It ends by leaving the loop or by the signal;
- * with CompactedError when history that is still to come is gone, with WatchRefusedError, or with a refusal of the login.
+ * Yields every change exactly once and in order. If the connection breaks, the watch resumes after the last delivered
+ * revision, on another endpoint if necessary. To stop watching, leave the loop or abort `options.signal`.
+ *
+ * Throws a `CompactedError` if changes were compacted before they could be delivered, a `WatchRefusedError` if the
+ * server rejects the watch, and an `RpcError` if it rejects the login.
  */
 export async function* watchChanges(
   client: WatchClient,
@@ -58,12 +63,15 @@ export async function* watchChanges(
   yield* resumingStream({ client, timing, signal: options.signal }, () => watchOnce(client, options, position));
 }
 
-/** How far a watch has come: where the next one has to begin. */
+/** The revision from which a watch resumes. */
 interface Position {
   next: bigint;
 }
 
-/** One watch on one connection; undefined says that it was made. Ends when the server ends it. */
+/**
+ * Runs a watch on one stream until the server closes it. Yields undefined when the server confirms that the watch was
+ * created.
+ */
 async function* watchOnce(
   client: WatchClient,
   options: WatchOptions,
@@ -76,7 +84,7 @@ async function* watchOnce(
   try {
     if (signal?.aborted === true) return;
     await stream.send({ requestUnion: { case: "createRequest", value: createRequest(options, position) } });
-    /** A revision with very many events comes in pieces; it counts as seen when all of them are there. */
+    /** A revision with many events arrives in fragments. It counts as delivered only after the last fragment. */
     let pendingEvents: Event[] = [];
     for await (const response of stream) {
       const revision = Number(response.header?.revision ?? 0n);
@@ -110,7 +118,7 @@ function createRequest(options: WatchOptions, { next }: Position) {
     ...(rangeEnd !== undefined && { rangeEnd }),
     startRevision: next,
     prevKv,
-    // Always asked for: a watch that sees nothing for long could otherwise only be resumed from far back.
+    // Always request progress, so that an idle watch does not have to resume from a very old revision.
     progressNotify: true,
     filters: [...filters],
     fragment: true,

@@ -1,31 +1,31 @@
 import type { WatchResponse } from "../proto/gen/rpc_pb.js";
 
-/** What a response tells of how far its watch has come. */
+/** The fields of a watch response that show how far the watch has progressed. */
 type WatchProgress = Pick<WatchResponse, "header" | "events" | "created" | "canceled" | "compactRevision" | "fragment">;
 
-/** Where a watch begins that is to see what comes next: it learns its first revision when it is made. */
+/** The start revision of a watch for future changes only. Such a watch learns its first revision when it is created. */
 export const FROM_NOW_ON = 0n;
 
 /**
- * The first revision that a watch has not told, after one more response; made anew there it loses nothing and repeats
- * nothing that came whole. It never goes back.
+ * Returns the first revision that a watch has not delivered, after taking `response` into account. A watch that resumes
+ * there loses nothing and repeats no complete response. The result never decreases.
  *
- * - Events move it behind the last of them, whatever the header says: that names the store's revision, which is far
- *   ahead while history is read. All events of a revision come together.
- * - A piece of a response moves nothing. Its last revision may be told only in part, and who gathers pieces has handed
- *   on none of them: the last one, which is no piece, moves it behind them all.
- * - "Created" moves only a watch of what comes next: such a one begins behind the header's revision. One that begins at
- *   a revision has that still before it.
- * - Progress moves it behind the header's revision: up to there nothing is left to tell. A watch of the future, whose
- *   header is of the present, stays where it begins.
- * - The end of a watch, cancelled or compacted, moves nothing: nobody has seen what it leaves out.
+ * - Events advance it past the last event. All events of a revision arrive together. The header is ignored, because it
+ *   holds the store's revision, which is far ahead while the watch replays history.
+ * - A fragment does not advance it. Its last revision may be incomplete, and a caller that collects fragments has not
+ *   delivered them yet. The final response advances it past all of them.
+ * - A "created" response advances it past the header's revision only for a watch that starts at `FROM_NOW_ON`. A watch
+ *   with a start revision has yet to deliver that revision.
+ * - A progress notification advances it past the header's revision, because everything up to there has been delivered.
+ *   A watch that starts at a future revision keeps its start revision.
+ * - A canceled or compacted response does not advance it, because the remaining events were never delivered.
  */
 export function nextRevisionAfter(response: WatchProgress, next: bigint): bigint {
   const delivered = deliveredUpTo(response, next);
   return delivered !== undefined && delivered >= next ? delivered + 1n : next;
 }
 
-/** The last revision that is told with the response, if it says so. */
+/** Returns the last revision that the response completes, or undefined if it does not show one. */
 function deliveredUpTo(
   { header, events, created, fragment, ...rest }: WatchProgress,
   next: bigint,

@@ -1,4 +1,7 @@
-/** The server will not serve this watch, now or later: no permission, or a request that it does not take. */
+/**
+ * Thrown when the server rejects a watch, because the user lacks permission or the request is invalid. A retry does not
+ * help.
+ */
 export class WatchRefusedError extends Error {
   override readonly name = "WatchRefusedError";
 
