@@ -1,6 +1,6 @@
 import type { Fault } from "../base/domain-error.ts";
 
-/** What has become of proposals, reads and members since the process started, in plain numbers. */
+/** Counters for proposals, reads, snapshot installs and promotions since the process started. */
 export class ConsensusStats {
   pendingProposals: () => number = () => 0;
   failedProposals = 0;

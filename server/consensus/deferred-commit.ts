@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 import type { Wal } from "../wal/wal.ts";
 
-/** The longest that a commit index waits for entries to be written with. */
+/** The longest time that a commit index waits to be written together with new entries. */
 const DEFER_MS = 10;
 
 export interface DeferredCommitOptions {
@@ -13,12 +13,14 @@ export interface DeferredCommitOptions {
 }
 
 /**
- * Saves the log a write for each commit: the index goes with the next entries. It need not be on disk at all (Raft thesis 3.8), except that
- * a member which has forgotten a change of members may wait for one that is gone. So the commit of a change is written at once.
+ * Avoids a WAL write per commit by writing the commit index together with the next entries.
+ *
+ * Raft does not need the commit index on disk (Raft thesis 3.8). However, a member that forgets a membership change may
+ * wait for a removed peer, so the commit of such a change is written immediately.
  */
 export class DeferredCommit {
   readonly #options: DeferredCommitOptions;
-  /** No change of members comes after it. */
+  /** An index after which the log has no membership change. */
   #lastConfChangeIndex: Index;
   #timer: Timer | undefined;
 
@@ -32,7 +34,7 @@ export class DeferredCommit {
       if (type !== EntryType.Normal) this.#lastConfChangeIndex = Math.max(this.#lastConfChangeIndex, index);
   }
 
-  /** Whether the commit index after this one may wait. If so, it is seen to. */
+  /** Checks whether the commit index that follows `previous` can be deferred. If so, it schedules the write. */
   tryDefer(previous: Index): boolean {
     if (previous < this.#lastConfChangeIndex) return false;
     this.#timer ??= this.#options.clock.after(DEFER_MS, () => this.flush());

@@ -3,31 +3,36 @@ import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 
-/** How many ticks the first member of a new cluster hurries its election. */
+/**
+ * The number of ticks for which the first member of a new cluster campaigns without waiting for an election timeout.
+ */
 const FAST_BOOTSTRAP_TICKS = 20;
 
-/** How often a member that has led tells its followers that it does no more. */
+/** How many times a restarted leader campaigns early, which shows its followers that it has lost leadership. */
 const MAX_RESTART_CAMPAIGNS = 3;
 
-/** How long things take at a start. */
+/** The settings that determine the timing of the first election. */
 export interface StartupTiming {
-  /** Without pre-votes nobody hurries back to office: a new term would depose whoever leads by now. */
+  /**
+   * Without pre-vote, a restarted leader does not campaign early, because its new term would depose any leader that was
+   * elected since.
+   */
   readonly preVote: boolean;
   readonly electionTicks: number;
-  /** Until each running member that misses this one has called. */
+  /** The ticks within which every running peer will have dialed this member. */
   readonly peerDialWindowTicks: number;
 }
 
-/** What a member knows when it starts. */
+/** A member's state at startup. */
 export interface StartupState {
   readonly selfId: NodeId;
   readonly peers: readonly { readonly id: NodeId }[];
-  /** It has not been a member before. */
+  /** Whether this is the member's first start. */
   readonly isFresh: boolean;
   readonly log: { readonly hardState: { readonly term: Term; readonly vote: NodeId } };
 }
 
-/** Decides how soon a member that starts asks for votes. */
+/** Decides how soon a member campaigns after it starts. */
 export class FirstElection {
   readonly #start: StartupState;
   readonly #raft: RawNode;
@@ -44,15 +49,16 @@ export class FirstElection {
   }
 
   /**
-   * The first election need not wait for a leader that cannot be there yet: all but two of the least ticks pass at once
-   * (etcd's initial-election-tick-advance). Pre-vote keeps a member that comes back from disturbing a leader.
+   * Advances Raft's clock to two ticks before the minimum election timeout, so that the first election does not wait
+   * for a leader that cannot exist yet. This is etcd's initial-election-tick-advance. Pre-vote keeps a restarted member
+   * from disrupting an existing leader.
    */
   advance(): void {
     if (this.#start.log.hardState.term === 0) return;
     for (let tick = 2; tick < this.#timing.electionTicks; tick++) this.#raft.tick();
   }
 
-  /** Lets a tick of raft's pass. */
+  /** Advances Raft by one tick, unless the member must first wait for its peers. */
   tick(): void {
     this.#ticks++;
     if (this.#start.isFresh) this.#campaignAtBootstrap();
@@ -60,14 +66,15 @@ export class FirstElection {
     this.#raft.tick();
   }
 
-  /** A peer has come within reach. */
+  /** Called when a peer has connected. */
   onPeerConnected(): void {
     if (this.#start.isFresh) this.#campaignAtBootstrap();
   }
 
   /**
-   * An only voter needs no random wait, which keeps candidates apart. But it may run on a copy from a time when it was alone,
-   * and then its peers have to tell it first (`rollback-guard`). True: raft's time stands still for this tick.
+   * Lets a sole voter campaign without the random timeout, which only serves to avoid split votes. It first waits for
+   * peers to dial it, because it may be running on an older copy from a time when it was alone (`OlderCopyGuard`).
+   * Returns true if Raft must skip this tick.
    */
   #tickAsSoleVoter(): boolean {
     const { peerDialWindowTicks } = this.#timing;
@@ -77,9 +84,11 @@ export class FirstElection {
   }
 
   /**
-   * A leader that is back within an election timeout finds its followers still waiting for it. When it asks for votes they know
-   * that they need not (`raft/election`), and vote at once. So whoever knows that it runs on an older copy has to be heard before.
-   * True: raft's time stands still for this tick.
+   * Lets a restarted leader campaign early. If it is back within an election timeout, its followers are still waiting
+   * for it. Its vote request ends that wait (`raft/election`), and they vote immediately.
+   *
+   * It therefore waits for the other voters first, because one of them may know that it runs on an older copy. Returns
+   * true if Raft must skip this tick.
    */
   #tickAsFormerLeader(): boolean {
     const { peerDialWindowTicks, preVote } = this.#timing;
@@ -89,7 +98,7 @@ export class FirstElection {
     return false;
   }
 
-  /** Whether it may have led before this start, and has heard of no successor. */
+  /** Checks whether this member may have been the leader before this start, and knows of no successor. */
   #mayBeFormerLeader(): boolean {
     const { selfId, log } = this.#start;
     const { leader, term } = this.#raft.basicStatus();
@@ -97,8 +106,9 @@ export class FirstElection {
   }
 
   /**
-   * Nobody leads a new cluster yet, and its members have nothing to wait for: the one with the smallest id asks for votes
-   * at every tick, and when a peer calls, until somebody leads. A pre-vote that fails because the others are not up yet harms nobody.
+   * Speeds up the first election of a new cluster, which has no leader to wait for. Until there is a leader, the member
+   * with the smallest ID campaigns on every tick and whenever a peer connects. A pre-vote that fails because the others
+   * are not running yet does no harm.
    */
   #campaignAtBootstrap(): void {
     const { peers, selfId, log } = this.#start;
@@ -107,7 +117,7 @@ export class FirstElection {
     if (leader === NO_NODE && term <= 1 && peers.every((peer) => peer.id >= selfId)) this.#raft.campaign();
   }
 
-  /** Whether it is the only voter, and knows no leader. */
+  /** Checks whether this member is the only voter and knows no leader. */
   #isLeaderlessSoleVoter(): boolean {
     const { leader, configuration } = this.#raft.status();
     const voters = jointVoters(configuration);

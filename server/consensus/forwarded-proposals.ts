@@ -3,22 +3,29 @@ import type { Clock } from "../ports/clock.ts";
 import type { Entry, Message } from "../proto/raft-message.ts";
 import type { StepResult } from "../raft/raw-node.ts";
 
-/** How often those that wait are offered to raft again. */
+/** The interval at which queued proposals are offered to Raft again. */
 const RETRY_MS = 10;
-/** Bytes that may wait. The proposal that exceeds them is the last one taken; those that follow are lost, as with etcd. */
+/**
+ * The limit of the queue. The proposal that exceeds it is the last one accepted. Later ones are dropped, as in etcd.
+ */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024;
 
 export interface ForwardedProposalsOptions {
   readonly clock: Clock;
-  /** Whether what raft takes now goes into the leader's log, or at once on its way there. */
+  /** Checks whether a proposal would enter the leader's log now, or be sent to the leader immediately. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
-  /** Gives a message to raft. */
+  /** Passes a message to Raft. */
   readonly step: (message: Message) => StepResult | undefined;
-  /** The term in which this member leads; undefined: it does not. */
+  /** Returns the current term if this member is the leader, and otherwise undefined. */
   readonly leaderTerm: () => Term | undefined;
-  /** Whether this member has stood still for so long that another one may lead, and has not heard from the cluster since. */
+  /**
+   * Checks whether this member was paused long enough for another leader to be elected, and no quorum has confirmed the
+   * leader since.
+   */
   readonly mayBeReplaced: () => boolean;
-  /** How long one may wait: longer than it takes to hand leadership over, or to give that up. */
+  /**
+   * The longest time that a proposal stays queued. It is longer than a leadership transfer takes to complete or abort.
+   */
   readonly maxWaitMs: number;
 }
 
@@ -26,14 +33,16 @@ interface QueuedProposal {
   readonly message: Message;
   readonly sizeBytes: number;
   readonly deadlineMs: number;
-  /** It must not go to another leader than this member in this term. */
+  /** If set, the proposal may be submitted only while this member is the leader of this term. */
   readonly requiredTerm: Term | undefined;
 }
 
 /**
- * What followers propose here. Nobody tells a follower that its leader did not take a proposal, so it would wait for its
- * whole timeout. Here it waits instead, while leadership is handed over, another membership change is under way, or the log
- * has no room: then raft takes it, or passes it on to the new leader.
+ * Queues proposals from followers that Raft cannot accept yet. A follower is not notified when its leader drops a
+ * proposal, so it would wait for its whole timeout.
+ *
+ * A proposal stays queued during a leadership transfer, during another membership change, or while the log is full.
+ * Raft then accepts it or forwards it to the new leader.
  */
 export class ForwardedProposals {
   readonly #options: ForwardedProposalsOptions;
@@ -50,8 +59,9 @@ export class ForwardedProposals {
   }
 
   /**
-   * Takes what came while this leader stood still. It is proposed once the cluster has confirmed that nobody has led since, and
-   * unless the follower hangs up: that is how it takes back what was given up.
+   * Queues a proposal that arrived while this leader was paused. It is submitted once a quorum has confirmed that no
+   * other member has led since. It is dropped if the follower disconnects, which is how a follower withdraws abandoned
+   * proposals.
    */
   submitAfterPause(message: Message): void {
     this.#enqueue(message, this.#options.leaderTerm());
@@ -78,7 +88,7 @@ export class ForwardedProposals {
       const { clock, leaderTerm, mayBeReplaced } = this.#options;
       const nowMs = clock.monotonicMs();
       const term = leaderTerm();
-      // Whoever asked for an older one may have given it up.
+      // Drop older proposals, because their clients may have abandoned them.
       const isWanted = ({ deadlineMs, requiredTerm }: QueuedProposal): boolean =>
         deadlineMs > nowMs && (requiredTerm === undefined ? !mayBeReplaced() : requiredTerm === term);
       this.#retain((waiting) => isWanted(waiting) && !this.#offer(waiting.message));

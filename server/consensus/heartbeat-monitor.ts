@@ -2,13 +2,13 @@ import type { NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 
-/** Watches whether the leader's heartbeats leave in time: late ones tell of an event loop or a disk that is overloaded. */
+/** Detects late heartbeats of the leader, which indicate an overloaded event loop or disk. */
 export class HeartbeatMonitor {
   readonly #limitMs: number;
   readonly #onLate: () => void;
   readonly #sentMs = new Map<NodeId, number>();
 
-  /** A heartbeat is late if the one before left more than two ticks ago (etcd's timeout detector). */
+  /** A heartbeat is late if the previous one was sent more than two ticks ago, as in etcd's timeout detector. */
   constructor(tickMs: number, onLate: () => void) {
     this.#limitMs = 2 * tickMs;
     this.#onLate = onLate;
@@ -22,7 +22,7 @@ export class HeartbeatMonitor {
     if (previousMs !== undefined && sentMs - previousMs > this.#limitMs) this.#onLate();
   }
 
-  /** Another role, other members: nobody is owed a heartbeat. */
+  /** Clears the send times. After a change of role or leader, no heartbeat is due. */
   reset(): void {
     this.#sentMs.clear();
   }

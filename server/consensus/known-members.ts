@@ -1,10 +1,13 @@
 import type { NodeId } from "../base/ids.ts";
 
-/** Who is a member and who was one, as far as the state's side has applied the log. Peers are judged by it. */
+/**
+ * The current and the removed members, as far as the state machine has applied the log. Incoming peer traffic is
+ * checked against them.
+ */
 export class KnownMembers {
   readonly #current: Set<NodeId>;
   readonly #removed: Set<NodeId>;
-  /** Whom a fresh member talks to before its log tells it. */
+  /** The peers that a new member communicates with before its log provides the membership. */
   readonly #initialPeers: ReadonlySet<NodeId>;
 
   constructor(lists: {
@@ -29,7 +32,7 @@ export class KnownMembers {
     this.#current.add(id);
   }
 
-  /** For good: no id comes back. */
+  /** Records a removal. It is permanent, because a removed ID is never reused. */
   remove(id: NodeId): void {
     this.#current.delete(id);
     this.#removed.add(id);

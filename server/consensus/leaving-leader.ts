@@ -5,30 +5,37 @@ import type { RawNode } from "../raft/raw-node.ts";
 import type { Status } from "../raft/status.ts";
 
 /**
- * Raft leaves a joint configuration as soon as its leader has applied it. If that leaves the leader itself out, those who stay
- * would have to wait for an election. So it hands over first: whoever is furthest along of them leads on and leaves.
+ * Transfers leadership before a membership change removes the leader.
+ *
+ * Raft leaves a joint configuration as soon as the leader has applied it. If that removes the leader, the remaining
+ * voters would have to wait for an election. Instead, the most advanced of them becomes the leader first, and then
+ * leaves the joint configuration.
  */
 export class LeavingLeader {
   readonly #raft: RawNode;
-  /** Once a term: if it fails, an election has to do. */
+  /** A transfer is attempted once per term. If it fails, the cluster falls back to an election. */
   #lastAttemptTerm: Term = 0;
 
   constructor(raft: RawNode) {
     this.#raft = raft;
   }
 
-  /** To be called before raft hears that entries are applied: then it leaves, unless leadership is being handed over. */
+  /**
+   * Starts the transfer if the joint configuration removes this leader. Call it before Raft is notified of applied
+   * entries, because Raft then leaves the joint configuration unless a transfer is in progress.
+   */
   transferIfLeaving(): void {
     if (!this.#raft.isLeaderLeaving) return;
     const { term, configuration, progress, leadTransferee } = this.#raft.status();
-    // Two candidates would split the votes.
+    // Do not replace a transfer to a remaining voter, because two candidates would split the vote.
     if (term === this.#lastAttemptTerm || configuration.incoming.has(leadTransferee)) return;
     this.#transferToMostAdvanced(term, [...configuration.incoming], progress);
   }
 
   /**
-   * Whether entries have to wait because they remove this leader: then it hands over, and they go to the next one. A member
-   * that is etcd asks for such a change without a joint configuration, and the others would wait for an election.
+   * Starts a transfer if the entries remove this leader, and returns whether they must wait for the next leader. An
+   * etcd member proposes such a change without a joint configuration, which would leave the others waiting for an
+   * election.
    */
   transferBeforeRemoval(entries: readonly Entry[]): boolean {
     const removed = entries.flatMap(removedIds);
@@ -42,7 +49,10 @@ export class LeavingLeader {
     return true;
   }
 
-  /** Hands over to another voter for any other reason, if this member leads. */
+  /**
+   * Transfers leadership to another recently active voter, if this member is the leader. Returns whether a transfer was
+   * started.
+   */
   resign(): boolean {
     const { id, role, term, configuration, progress, leadTransferee } = this.#raft.status();
     const others = [...configuration.incoming].filter((voter) => voter !== id && progress.get(voter)?.isRecentlyActive);

@@ -19,7 +19,7 @@ const MAX_CACHED_CHUNKS = 6 * READ_AHEAD_CHUNKS;
 /** The backlog leaves this much disk space to the WAL and the store. */
 const MIN_FREE_BYTES = 256 * 1024 * 1024;
 
-/** Where the backlog's files go. A start deletes those that are left over. */
+/** The location of the backlog's files. Leftover files are deleted at startup. */
 export interface BacklogSpace {
   readonly disk: Disk;
   readonly folder: string;

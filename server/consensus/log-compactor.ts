@@ -6,7 +6,10 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { LogRetention } from "./log-retention.ts";
 
-/** Entries that the disk cannot take may use this multiple of `catchUpBytes` in memory, up to the maximum. */
+/**
+ * Entries that cannot be written to the backlog may use this multiple of `catchUpBytes` in memory, up to
+ * `MAX_HELD_BYTES`.
+ */
 const HELD_BYTES_FACTOR = 2;
 const MAX_HELD_BYTES = 128 * 1024 * 1024;
 
@@ -16,16 +19,16 @@ export interface LogCompactorOptions {
   readonly retention: Pick<LogRetention, "needs" | "retainUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Entries that are kept in memory for slow followers, and their bytes at most. */
+  /** The most entries, and bytes, that are kept in memory for slow followers. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;
-  /** A marker is on disk. */
+  /** Called when a snapshot marker has been synced to the WAL. */
   readonly onMarkerWritten?: ((durationMs: number) => void) | undefined;
 }
 
 /**
- * Takes from the log what the store holds. A local snapshot is metadata only: a marker in the WAL says up to where the store
- * has come, and segments before it may go.
+ * Compacts the Raft log by removing entries that the store already holds. A local snapshot is only metadata: a marker
+ * in the WAL records the store's position, and earlier segments can then be released.
  */
 export class LogCompactor {
   readonly #options: LogCompactorOptions;
@@ -34,7 +37,7 @@ export class LogCompactor {
     this.#options = options;
   }
 
-  /** To be called once a synced batch of the store holds the index. */
+  /** Compacts the log up to a position. Call it only after the store has synced that position. */
   async compact({ index, confState }: StoredPosition): Promise<void> {
     const { wal, logId, retention, clock, logger, onMarkerWritten } = this.#options;
     if (!logId.createSnapshot(index, confState, undefined)) return;
@@ -59,7 +62,7 @@ export class LogCompactor {
     return bytes <= Math.min(MAX_HELD_BYTES, HELD_BYTES_FACTOR * catchUpBytes);
   }
 
-  /** The newest entry up to a snapshot that is not kept for slow followers. */
+  /** Returns the newest entry up to `index` that is not kept for slow followers. */
   #lastCompactableIndex(index: Index): Index {
     const { logId, catchUpEntries, catchUpBytes } = this.#options;
     const from = Math.max(index - catchUpEntries + 1, logId.firstIndex());

@@ -61,7 +61,7 @@ export class LogRetention {
     return hold;
   }
 
-  /** Releases the entries that no follower needs any more. */
+  /** Releases the entries that no follower still needs. */
   tick(): void {
     if (this.#holds.size === 0) return;
     const { logId, clock, matchIndex } = this.#options;
@@ -81,8 +81,8 @@ export class LogRetention {
   }
 
   /**
-   * Copies the entries up to `index` to the backlog, and returns whether they may be compacted. If the disk cannot take
-   * them, they stay in memory as long as they fit. Otherwise all holds end.
+   * Copies the entries up to `index` to the backlog, and returns whether they may be compacted. If they cannot be
+   * written to disk, they stay in memory as long as they fit. Otherwise all holds are dropped.
    */
   async retainUpTo(index: Index, fitsInMemory: () => boolean): Promise<boolean> {
     const { backlog } = this.#options;

@@ -1,6 +1,6 @@
 import { Distribution, doublingBounds } from "../base/distribution.ts";
 
-/** etcd's buckets: from a millisecond to 8 seconds. */
+/** etcd's histogram buckets for disk latency, from 1 millisecond to 8 seconds. */
 export const DISK_BOUNDS_S = doublingBounds(0.001, 14);
 
 /** Counters of the Raft log since the process started. They become metrics only at a scrape. */

@@ -25,7 +25,7 @@ export function makeBacklog(options: MakeBacklogOptions): {
   const { logId, raft, isConnected, onStepped } = options;
   const backlog = new LogBacklog({
     ...options,
-    // The response to a heartbeat makes Raft ask for that follower's next entries again.
+    // The response to a heartbeat makes Raft fetch that follower's next entries again.
     onLoaded: () => {
       for (const [id, { next }] of raft().status().progress) if (next < logId.firstIndex()) raft().sendHeartbeat(id);
       onStepped();

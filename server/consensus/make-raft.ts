@@ -5,13 +5,13 @@ import { RawNode } from "../raft/raw-node.ts";
 import { raftStorage } from "./raft-storage.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
-/** etcd's raft settings: bytes per append message, messages in flight to one follower. */
+/** etcd's Raft limits: the bytes per append message, and the messages in flight to one follower. */
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
 const MAX_INFLIGHT_MESSAGES = 512;
-/** Bytes that a leader has in its log and that are not applied yet; what comes then waits, with its deadline. */
+/** The most bytes of unapplied entries in a leader's log. Further proposals wait, subject to their deadlines. */
 const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
 
-/** Raft with the settings that a member runs it with. */
+/** Creates the Raft node with the settings that a member uses. */
 export function makeRaft(
   options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus" | "isCatchingUp">,
   log: MemoryStorage,

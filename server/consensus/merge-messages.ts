@@ -1,12 +1,13 @@
 import { MessageType, type Message } from "../proto/raft-message.ts";
 import { payloadSize } from "../raft/limit-entries.ts";
 
-/** Appends are joined up to so many bytes of entries: beyond that a message more costs nothing to speak of. */
+/** Appends are merged up to this many bytes of entries. Above that, the overhead of another message is negligible. */
 const MAX_MERGED_BYTES = 64 * 1024;
 
 /**
- * Says the same in fewer messages. Raft sends an append for each batch of proposals and for each commit, and a follower acknowledges
- * each. Those for one peer that follow each other become one, which raft could have sent as well.
+ * Merges consecutive appends, or consecutive acknowledgements, to the same peer. Raft sends an append for each batch of
+ * proposals and for each commit, and a follower acknowledges each one. A merged message is one that Raft could have
+ * sent itself.
  */
 export function mergeMessages(messages: readonly Message[]): readonly Message[] {
   if (messages.length < 2) return messages;

@@ -1,19 +1,21 @@
 import type { Clock } from "../ports/clock.ts";
 import { pause } from "../ports/pause.ts";
 
-/** A process that has not looked at its clock for so many ticks has stood still (etcd's isActive). */
+/** A gap of more than this many ticks between two checks counts as a process pause, as in etcd's isActive. */
 const PAUSE_THRESHOLD_TICKS = 3;
-/** How soon the cluster is asked again. */
+/** The delay before a failed confirmation is retried. */
 const RETRY_MS = 10;
 
 export interface PauseDetectorOptions {
   readonly clock: Clock;
   readonly tickMs: number;
-  /** Resolves when a quorum has confirmed who leads, and this member has applied what was committed by then. */
+  /** Resolves when a quorum has confirmed the leader. */
   readonly confirmLeader: () => Promise<void>;
-  /** The process has stood still for so long, and has read nothing yet of what came meanwhile. */
+  /** Called with the length of a detected pause, before the process has read any input that arrived during it. */
   readonly onPause: (pauseMs: number) => void;
-  /** It has heard from the cluster again, for the first time since a moment (monotonic ms). */
+  /**
+   * Called when a quorum has confirmed the leader again. `sinceMs` is the monotonic time from which it was unconfirmed.
+   */
   readonly onCurrent: (sinceMs: number) => void;
 }
 
@@ -29,10 +31,13 @@ export class PauseDetector {
   #lastCheckMs: number;
   #lastCheckUnixMs: number;
   #suspendedMs: number;
-  /** Since when nothing certain is known; undefined: this member is current. */
+  /** The time since which the leader has been unconfirmed, or undefined if this member is current. */
   #unconfirmedSinceMs: number | undefined;
   #pauseMs = 0;
-  /** Counts the reasons to doubt: an answer to an earlier one does not settle a later one. */
+  /**
+   * Counts the calls of `requireConfirmation`, so that a confirmation that started before the latest call does not
+   * count.
+   */
   #generation = 0;
   #isStopped = false;
 
@@ -43,13 +48,13 @@ export class PauseDetector {
     this.#suspendedMs = options.clock.suspendedMs();
   }
 
-  /** Whether this member may act on what is due. */
+  /** Whether this member may act on deadlines. */
   get isCurrent(): boolean {
     this.check();
     return this.#unconfirmedSinceMs === undefined;
   }
 
-  /** Looks whether the process has stood still. To be called at every tick, and before a time is compared with another. */
+  /** Checks whether the process was paused. Call it on every tick, and before comparing two times. */
   check(): void {
     const { clock, tickMs, onPause } = this.#options;
     const [nowMs, unixMs] = [clock.monotonicMs(), clock.unixMs()];
@@ -65,19 +70,23 @@ export class PauseDetector {
     onPause(nowMs - previousMs);
   }
 
-  /** The monotonic clock of a suspended machine stands as well, and the calendar may have been set: to be asked when they differ. */
+  /**
+   * Returns how long the machine was suspended since the last call. Call it when the wall clock has run ahead of the
+   * monotonic clock. That happens during a suspension, which stops the monotonic clock, but also when the wall clock is
+   * set.
+   */
   #newlySuspendedMs(): number {
     const previousMs = this.#suspendedMs;
     this.#suspendedMs = this.#options.clock.suspendedMs();
     return this.#suspendedMs - previousMs;
   }
 
-  /** How long the standstill was that this member has not got over yet; 0: there is none. */
+  /** The length of the longest pause since a quorum last confirmed the leader, or 0 if there was none. */
   get pauseMs(): number {
     return this.isCurrent ? 0 : this.#pauseMs;
   }
 
-  /** Nothing is certain any more, since a moment or from now on, until the cluster has been heard. */
+  /** Marks this member as not current from `sinceMs` on, until a quorum confirms the leader. */
   requireConfirmation(sinceMs = this.#options.clock.monotonicMs()): void {
     const isConfirming = this.#unconfirmedSinceMs !== undefined;
     this.#unconfirmedSinceMs ??= sinceMs;

@@ -15,10 +15,16 @@ import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import type { RemovalReports } from "./safeguards/removal-reports.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 
-/** How often, and how many times, it is looked whether this member has the vote that an order to lead needs. */
+/**
+ * The interval and the limit for polling whether this member has become a voter, which it must be to act on
+ * MsgTimeoutNow.
+ */
 const VOTER_POLL_MS = 10;
 const MAX_VOTER_POLLS = 50;
-/** How often, and how many times, it is looked whether there is a leader for whom a received database can be taken. */
+/**
+ * The interval and the limit for polling whether there is a leader, which Raft needs before it can accept a received
+ * snapshot.
+ */
 const LEADER_POLL_MS = 100;
 const MAX_LEADER_POLLS = 50;
 
@@ -36,16 +42,18 @@ export interface PeerMessagesOptions {
   readonly olderCopyGuard: OlderCopyGuard;
   readonly catchUp: CatchUpWindow;
   readonly incompatiblePeers: IncompatiblePeers;
-  /** Whether what is proposed now goes into the leader's log, or at once on its way there. */
+  /** Checks whether a proposal would enter the leader's log now, or be sent to the leader immediately. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
   readonly onPeerConnected: (id: NodeId) => void;
-  /** Raft was told something. */
+  /** Called after Raft has received input. */
   readonly onStepped: () => void;
-  /** A message breaks raft: the process has to end. */
+  /** Called when Raft throws on a message. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** What this member does with that which its peers send: raft gets the messages, the state's side the questions. */
+/**
+ * Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine's side.
+ */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
   const {
     selfId,
@@ -80,7 +88,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       pauseDetector.check();
     },
     onMessage(message) {
-      // A removed member may still send; it must not disturb those who stay.
+      // A removed member may still send messages, which must not disrupt the remaining members.
       if (
         members.isRemoved(message.from) ||
         options.electionHold.shouldDrop(message.type) ||
@@ -125,9 +133,11 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
 }
 
 /**
- * A proposal may have been sent while this member stood still. Whoever asked for it may have given it up meanwhile, and the
- * others may have a new leader, to which it must not be passed on. After less than an election timeout neither is so; after two
- * of them there is a new leader for sure, unless everybody stood still and nobody waits any more.
+ * Submits a forwarded proposal, which may have been sent while this member was paused. Its client may have abandoned it
+ * since, and there may be a new leader, to which it must not be forwarded.
+ *
+ * After a pause of less than one election timeout, neither is the case. After two election timeouts, the proposal is
+ * dropped: either there is a new leader, or all members were paused and no client is still waiting.
  */
 function handleProposal(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
   const { pauseDetector, raft, electionTimeoutMs } = options;
@@ -136,12 +146,18 @@ function handleProposal(options: PeerMessagesOptions, proposals: ForwardedPropos
   else if (pauseMs < 2 * electionTimeoutMs && raft.basicStatus().role === "leader") proposals.submitAfterPause(message);
 }
 
-/** Raft would begin anew with whoever asks last; two that were told to stand would split the votes. */
+/**
+ * Checks whether a leadership transfer is in progress. Raft would restart it for the latest request, and the two
+ * candidates would split the vote.
+ */
 function isTransferringLeadership(raft: RawNode): boolean {
   return raft.basicStatus().leadTransferee !== NO_NODE;
 }
 
-/** An order to lead may come before the commit that gives this member its vote: they travel on different streams. */
+/**
+ * Passes MsgTimeoutNow to Raft once this member is a voter, or when the polls run out. The message can overtake the
+ * commit that makes it a voter, because they use different streams.
+ */
 function handleTimeoutNow(options: PeerMessagesOptions, message: Message, pollsLeft: number): void {
   const { raft, selfId, clock } = options;
   if (pollsLeft > 0 && !raft.status().configuration.incoming.has(selfId)) {
@@ -153,7 +169,10 @@ function handleTimeoutNow(options: PeerMessagesOptions, message: Message, pollsL
   step(options, message);
 }
 
-/** A message that breaks raft ends the process: the request that it came with is not all that is lost. */
+/**
+ * Passes a message to Raft. If Raft throws, the process must exit, because the failure affects more than the request
+ * that carried the message.
+ */
 function step({ raft, onStepped, onFailure }: PeerMessagesOptions, message: Message): StepResult | undefined {
   try {
     return raft.step(message);
@@ -166,18 +185,19 @@ function step({ raft, onStepped, onFailure }: PeerMessagesOptions, message: Mess
 }
 
 /**
- * Elections are no reason to begin again with a large database: one that is under way is enough as long as the leader who
- * offers a newer one has the entries that follow it. Leaders that are etcd do not say so.
+ * Checks whether the incoming snapshot is still sufficient, so that an election does not restart a large transfer. It
+ * is sufficient if the leader that offers a newer one has the entries that follow it. An etcd leader does not report
+ * where its log begins.
  */
 function isStillUseful(raft: RawNode, incoming: Message, offered: Message): boolean {
-  // Nobody sends two at a time: the first has ended, even if nothing told so.
+  // A member never sends two snapshots at once, so its first transfer has stopped, even if that was not noticed here.
   if (incoming.from === offered.from || !raft.canAcceptSnapshot(incoming)) return false;
   const isFromEarlierLeader = offered.term < raft.basicStatus().term;
   const logBeginsAfter = offered.index;
   return isFromEarlierLeader || (logBeginsAfter > 0 && must(incoming.snapshot).metadata.index >= logBeginsAfter);
 }
 
-/** Brings the database of a snapshot to the disk and then the message to raft, which decides whether it wants it. */
+/** Saves a snapshot to disk and then passes its message to Raft, which decides whether to accept it. */
 async function receiveSnapshot(
   options: PeerMessagesOptions,
   message: Message,
@@ -191,13 +211,16 @@ async function receiveSnapshot(
   await waitForLeader(options, message);
   const previousCommit = raft.basicStatus().commit;
   step(options, message);
-  // Raft ignores a database that is no newer than its log, or that comes from a leader of the past.
+  // Raft ignores a snapshot that is no newer than its log, or that comes from a former leader.
   const isAccepted = previousCommit < metadata.index && raft.basicStatus().commit === metadata.index;
   if (!isAccepted) return client.dropSnapshot(store);
   client.keepSnapshot(metadata.index, store);
 }
 
-/** A database that arrives during an election is taken once the new leader is known to have what is in it. */
+/**
+ * Waits for an election in a later term to finish. Raft accepts the snapshot only once the new leader is known to have
+ * the same entries.
+ */
 async function waitForLeader({ raft, clock }: PeerMessagesOptions, { term }: Message): Promise<void> {
   for (let polls = 0; polls < MAX_LEADER_POLLS; polls++) {
     const status = raft.basicStatus();

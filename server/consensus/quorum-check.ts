@@ -2,12 +2,15 @@ import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { ReadBarrier, type RequestReadIndex } from "./read-barrier.ts";
 
-/** In front of an id: a read state of ours is not taken for a reader's, whose contexts are an id alone. */
+/**
+ * A byte in front of the request ID. It distinguishes these ReadIndex contexts from those of client reads, which are
+ * only an ID.
+ */
 const CONTEXT_PREFIX = 1;
 
 /**
- * Hears from the cluster: a ReadIndex of the log's own, which a quorum has to confirm. It waits for nothing to be applied,
- * so a state that stands still does not hold it up.
+ * Confirms the leader with a quorum, through a ReadIndex request of its own. It does not wait for entries to be
+ * applied, so a stalled state machine does not delay it.
  */
 export class QuorumCheck {
   readonly #barrier: ReadBarrier;
@@ -27,12 +30,12 @@ export class QuorumCheck {
     });
   }
 
-  /** Resolves when a quorum has confirmed who leads. */
+  /** Resolves when a quorum has confirmed the leader. */
   confirmLeader(): Promise<void> {
     return this.#barrier.wait();
   }
 
-  /** False: it was somebody else who asked. */
+  /** Handles a ReadIndex result. Returns false if it belongs to another caller's request. */
   onReadState(context: Uint8Array, index: Index): boolean {
     if (context.length !== 9 || context[0] !== CONTEXT_PREFIX) return false;
     this.#barrier.onReadState(context.subarray(1), index);

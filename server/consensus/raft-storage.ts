@@ -5,21 +5,23 @@ import { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Storage } from "../raft/storage.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
-/** The log in memory, as recovered. */
+/** Builds the in-memory log from the recovered state. */
 export function logInMemory({ snapshot, entries, hardState, appliedIndex }: RecoveredLog): MemoryStorage {
   const log = new MemoryStorage();
   if (snapshot) log.applySnapshot({ data: undefined, metadata: snapshot });
   log.append(entries);
-  // Now, while no peer waits: the first entry that is applied would have all of them copied in one turn.
+  // Pack now, while no peer is waiting. Otherwise the first applied entry would cause all entries to be copied in one
+  // event-loop iteration.
   log.pack(appliedIndex);
-  // What has been applied was committed, even if the WAL's last word on that is older.
+  // Applied entries are committed, even if the commit index in the WAL is older.
   log.setHardState({ ...hardState, commit: Math.max(hardState.commit, appliedIndex) });
   return log;
 }
 
 /**
- * The same log as raft starts from it. Raft takes up at the applied index, not at the log's beginning, so it gets
- * the configuration as of there: a change between the two was judged when it was applied and must not be judged again.
+ * Returns the storage that Raft reads, made of the log and its backlog. Raft resumes at the applied index, so it gets
+ * the configuration as of that index. Earlier membership changes were validated when they were applied, and must not be
+ * validated again.
  */
 export function raftStorage(log: MemoryStorage, backlog: LogBacklog, confState: ConfState | undefined): Storage {
   return {
@@ -35,7 +37,10 @@ export function raftStorage(log: MemoryStorage, backlog: LogBacklog, confState: 
   };
 }
 
-/** What follows an index and the last snapshot, from the first entry on: as many as `maxBytes` hold, but at least one if there is one. */
+/**
+ * Returns the entries that follow both `after` and the last snapshot, in order, up to `maxBytes`. It returns at least
+ * one entry if there is any.
+ */
 export function entriesAfter(log: MemoryStorage, after: Index, maxBytes: number): readonly Entry[] {
   const from = Math.max(after, log.snapshot().metadata.index) + 1;
   const end = log.lastIndex() + 1;

@@ -3,12 +3,17 @@ import type { Index } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { ConsensusStats } from "./consensus-stats.ts";
 
-/** How often an unanswered ReadIndex is asked again, with a new id (etcd's readIndexRetryTime). */
+/**
+ * The interval at which a ReadIndex request without a response is repeated with a new ID (etcd's readIndexRetryTime).
+ */
 const RETRY_MS = 500;
-/** Readers that wait at a time; more are turned away, as proposals are. */
+/** The most readers that may wait at once. Further reads are rejected, as excess proposals are. */
 export const MAX_READERS = 20_000;
 
-/** Readers that go on in one turn: thousands share a round, and each may have a megabyte to read. */
+/**
+ * The most readers that are released in one event-loop iteration. Thousands can share one request, and each may read a
+ * megabyte.
+ */
 const MAX_RELEASED_PER_ITERATION = 32;
 
 interface Reader {
@@ -16,19 +21,19 @@ interface Reader {
   readonly reject: (error: Error) => void;
 }
 
-/** How far the state machine has come. */
+/** The applied index of the state machine. */
 export interface AppliedPosition {
   readonly value: Index;
   /** Resolves once everything up to `index` is applied. */
   atLeast(index: Index): Promise<void>;
 }
 
-/** What the gate asks raft for; the answer comes back through `onReadState`. */
+/** Requests a read index from Raft. The result arrives through `onReadState`. */
 export type RequestReadIndex = (context: Uint8Array) => void;
 
 /**
- * Lets linearizable reads through: all that wait share one ReadIndex (Raft thesis 6.4), one is under way at a time,
- * and each reader goes on when the state machine has applied up to the index that came back.
+ * Delays reads until they are linearizable. All waiting readers share one ReadIndex request (Raft thesis 6.4), and only
+ * one batch is in flight at a time. A reader continues once the state machine has applied the returned index.
  */
 export class ReadBarrier {
   readonly #requestReadIndex: RequestReadIndex;
@@ -39,9 +44,9 @@ export class ReadBarrier {
   readonly #stats: ConsensusStats;
   #waiting: Reader[] = [];
   #inFlight: Reader[] | undefined;
-  /** Those who have their answer and wait for the state machine, or for their turn. */
+  /** The number of readers that have their read index, and are waiting for the state machine or to be released. */
   #confirmedReaders = 0;
-  /** Ids asked for the batch under way; an old one may still be answered. */
+  /** The request IDs of the batch in flight. A response to an earlier attempt is still valid. */
   #ids = new Set<bigint>();
   #retry: Timer | undefined;
   #startedMs = 0;
@@ -73,7 +78,7 @@ export class ReadBarrier {
     });
   }
 
-  /** Raft's answer: everything up to `index` was committed when the context was asked. */
+  /** Handles Raft's response. `index` covers every entry that was committed when the request was made. */
   onReadState(context: Uint8Array, index: Index): void {
     if (!this.#inFlight || context.length !== 8) return;
     const id = new DataView(context.buffer, context.byteOffset, 8).getBigUint64(0);
@@ -100,7 +105,10 @@ export class ReadBarrier {
     if (to < batch.length) this.#clock.nextIteration(() => this.#release(batch, to));
   }
 
-  /** The leader changed: what it was asked will not be answered. Whoever came later is asked for anew. */
+  /**
+   * Fails the batch in flight, because the former leader will not respond. Readers that arrived later get a new
+   * request.
+   */
   onLeaderChanged(): void {
     if (!this.#inFlight) return;
     this.#stats.failedReads++;
@@ -117,7 +125,7 @@ export class ReadBarrier {
   #schedule(): void {
     if (this.#isScheduled || this.#inFlight) return;
     this.#isScheduled = true;
-    // Everybody who arrives in this turn shares the round.
+    // All readers that arrive in this event-loop iteration share the request.
     this.#clock.nextIteration(() => {
       this.#isScheduled = false;
       if (this.#inFlight || this.#waiting.length === 0) return;

@@ -275,8 +275,8 @@ export class ReadyLoop {
   }
 
   /**
-   * Whether an acknowledgement is redundant. An append that only advances the commit index would repeat the
-   * acknowledgement that led to that commit. If the leader does need it, the leader asks again after the next
+   * Checks whether an acknowledgement is redundant. An append that only advances the commit index would repeat the
+   * acknowledgement that led to that commit. If the leader does need it, the leader sends another append after the next
    * heartbeat. The commit index is not new then, so that append is acknowledged.
    */
   #isRedundant({ type, to, term, index, reject }: Message, written: Message): boolean {
@@ -287,7 +287,7 @@ export class ReadyLoop {
   }
 }
 
-/** The hard state that Raft put in a storage message; undefined if it is unchanged, which all zeros mean. */
+/** Returns the hard state in a storage message, or undefined if it is unchanged. Raft signals that with all zeros. */
 function hardStateOf(message: Message): HardState | undefined {
   const { term, vote, commit } = message;
   return term === 0 && vote === 0n && commit === 0 ? undefined : { term, vote, commit };

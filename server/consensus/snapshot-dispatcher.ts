@@ -12,14 +12,14 @@ export interface SnapshotDispatcherOptions {
   readonly retention: Pick<LogRetention, "hold">;
   readonly network: Pick<Network, "sendSnapshot">;
   readonly client: Pick<LogClient, "offerSnapshot">;
-  /** Raft was told something. */
+  /** Called after Raft has received input. */
   readonly onStepped: () => void;
 }
 
-/** The whole state on its way to followers that are too far behind. */
+/** Takes snapshots and sends them to followers that are too far behind. */
 export class SnapshotDispatcher {
   readonly #options: SnapshotDispatcherOptions;
-  /** Who is being sent a database. */
+  /** The followers to which a snapshot is being sent. */
   readonly #inFlight = new Set<NodeId>();
 
   constructor(options: SnapshotDispatcherOptions) {
@@ -27,8 +27,8 @@ export class SnapshotDispatcher {
   }
 
   /**
-   * Sends the state as of now instead of what raft's message names: the follower has less to catch up with. One that has
-   * been under way since before an election is enough: the log is whole from there on.
+   * Sends the current state instead of the snapshot in Raft's message, so that the follower has less to catch up on. A
+   * transfer that began before an election is not restarted, because the log is complete from that snapshot on.
    */
   async send(message: Message): Promise<void> {
     const { raft, log, retention, network, client, onStepped } = this.#options;
@@ -43,7 +43,7 @@ export class SnapshotDispatcher {
     const offered = await client.offerSnapshot(() => !this.#hasCaughtUp(to));
     if (!offered) {
       done();
-      // Raft sends another one when it hears of the follower, if that still needs one.
+      // If the follower still needs a snapshot, Raft requests another one when the follower next responds.
       raft.reportSnapshot(to, false);
       onStepped();
       return;
@@ -60,7 +60,7 @@ export class SnapshotDispatcher {
     );
   }
 
-  /** Another leader's database may have arrived before ours. */
+  /** Checks whether the follower is replicating normally. Another leader's snapshot may have reached it first. */
   #hasCaughtUp(id: NodeId): boolean {
     return this.#options.raft.status().progress.get(id)?.state === "replicate";
   }

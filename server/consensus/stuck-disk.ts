@@ -1,14 +1,16 @@
-/** What a leader does about a log that is not written. */
+/** The timeout for a stalled WAL write, and the callback for it. */
 export interface StuckDiskOptions {
   readonly electionTicks: number;
-  /** The log has taken nothing for an election timeout. */
+  /** Called when no pending WAL write has completed for an election timeout. */
   readonly onStuck: () => void;
 }
 
 /**
- * A leader is one vote among many, so the others go on while its own disk hangs. But what it has not written it does not apply:
- * leases, reads and member changes wait for it. So it is told when its log has not ended a write for an election timeout, and
- * again after each further one. Ticks are counted, not time: a process that stood still has not waited for its disk.
+ * Detects stalled WAL writes. A leader is only one vote, so the followers can commit while its disk hangs. However, it
+ * cannot apply entries that it has not written, which blocks leases, reads and membership changes.
+ *
+ * `onStuck` is called after each election timeout in which no write completes. It counts ticks instead of time, so that
+ * a process pause does not count as waiting for the disk.
  */
 export class StuckDisk {
   readonly #options: StuckDiskOptions;
@@ -19,7 +21,7 @@ export class StuckDisk {
     this.#options = options;
   }
 
-  /** Follows a write to its end. */
+  /** Tracks a write until it settles. */
   watch(written: Promise<void>): Promise<void> {
     this.#pending++;
     return written.finally(() => {

@@ -1,10 +1,10 @@
-/** What of a stream matters here. */
+/** The part of a readable stream that `bufferedInput` uses. */
 interface PausedStream {
   readonly readableLength: number;
   read(): unknown;
 }
 
-/** Takes all that a stream has read already. Node's `read()` gives the first chunk alone. */
+/** Removes and returns all data that a stream has buffered. Node's `read()` returns only the first chunk. */
 export function bufferedInput(stream: PausedStream): Buffer {
   const chunks: Buffer[] = [];
   while (stream.readableLength > 0) chunks.push(stream.read() as Buffer);

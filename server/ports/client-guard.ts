@@ -1,21 +1,22 @@
-/** Something that runs because a client wants it: a connection, a request, a stream. */
+/** A unit of work for a client: a connection, a request or a stream. */
 export interface ClientWork {
-  /** What the log calls it. */
+  /** The name of the work in log lines. */
   readonly name: string;
-  /** Ends it for its client, after a bug: with an answer that says so, or by hanging up. */
+  /** Aborts the work after a bug, by sending an error response or closing the connection. */
   readonly fail: () => void;
 }
 
 /**
- * What all work for clients passes through. A bug there is logged with its stack, counted (`kvorum_bugs_total`), and ends the
- * work that it happened in. The process ends only for raft, the log, the store, and what applies entries.
+ * The error boundary around all work for clients. A bug inside it is logged with its stack, counted in
+ * `kvorum_bugs_total`, and aborts only the affected work. The process exits only for failures in Raft, the log, the
+ * store, or the code that applies entries.
  */
 export interface ClientGuard {
   /**
-   * Runs a task with everything that comes of it later: timers, callbacks, and promises that nobody waits for. What they
-   * throw ends the innermost work that they belong to.
+   * Runs a task together with everything that it schedules: timers, callbacks and unawaited promises. An error that any
+   * of them throws aborts the innermost work that it belongs to.
    */
   run(work: ClientWork, task: () => void | Promise<void>): void;
-  /** Logs and counts a bug that its finder has answered. */
+  /** Logs and counts a bug that the caller has caught and already responded to. */
   readonly onBug: (error: unknown) => void;
 }

@@ -3,17 +3,20 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Time and turns of the event loop, injected so that a simulation can own them. */
+/** Provides time, timers and event-loop scheduling. It is injected so that a simulation can control them. */
 export interface Clock {
   /** Milliseconds on a monotonic clock of unspecified origin. */
   monotonicMs(): number;
   /** Milliseconds since the Unix epoch. */
   unixMs(): number;
-  /** Milliseconds for which the machine has been suspended so far, give or take 10; only differences count. */
+  /**
+   * Returns the total milliseconds for which the machine has been suspended, accurate to 10 ms. Only differences
+   * between two readings are meaningful.
+   */
   suspendedMs(): number;
   after(delayMs: number, run: () => void): Timer;
   every(periodMs: number, run: () => void): Timer;
-  /** Runs once everything that arrived in this turn of the event loop has been handled. */
+  /** Runs a callback after all input of the current event-loop iteration has been handled. */
   nextIteration(run: () => void): void;
 }
 

@@ -2,15 +2,17 @@ import { ExplainedError } from "../base/explained-error.ts";
 import { messageOf } from "../base/message-of.ts";
 
 /**
- * A file operation failed: full, missing, refused, held by another process, unreadable. It names what was done
- * to which path; the cause carries the system's words. A failed write or sync is never retried.
- * Of a limit that was reached it also says what to do: whoever reads the last line can mend that at once.
+ * A failed file operation, for example on a full disk or on a file that is missing, forbidden, locked or unreadable.
+ * The message names the operation and the path, and `cause` holds the system's error. A failed write or sync is never
+ * retried.
+ *
+ * If a limit was reached, the message includes the remedy, so that an administrator can act on the last log line.
  */
 export class DiskError extends ExplainedError {
   override readonly name = "DiskError";
   readonly operation: string;
   readonly path: string;
-  /** The system's short name of the failure, such as ENOSPC; undefined where it has none. */
+  /** The system's error code, such as ENOSPC, or undefined if there is none. */
   readonly code: string | undefined;
 
   constructor(operation: string, path: string, cause: unknown) {
@@ -22,13 +24,13 @@ export class DiskError extends ExplainedError {
     this.code = code;
   }
 
-  /** There is no room: the one failure that may pass. */
+  /** Whether the disk is full, which is the only failure that may be temporary. */
   get isFull(): boolean {
     return this.code !== undefined && DISK_FULL_CODES.has(this.code);
   }
 }
 
-/** No block is left, or none for this user. */
+/** The codes for a full disk and for an exhausted user quota. */
 const DISK_FULL_CODES: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT"]);
 const DISK_FULL_ADVICE =
   "the disk is full: free up disk space and restart this member, which keeps every write that it " +
@@ -41,12 +43,12 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ],
 ]);
 
-/** What those need who have no other member. */
+/** Recovery advice for a cluster that has no other member. */
 export const SINGLE_MEMBER_ADVICE =
   "For a single-member cluster, restore from a snapshot or from the member's store (\"etcdutl snapshot " +
   'restore DATA-DIR --data-dir NEW")';
 
-/** What to do with a log or a store that is not whole. */
+/** Recovery advice for a damaged WAL or store. */
 export const DAMAGE_ADVICE =
   "restore an intact copy of the data directory, or remove the member and add it again with empty directories. " +
   SINGLE_MEMBER_ADVICE;

@@ -1,48 +1,55 @@
 /** An open file. Every method rejects with a DiskError that names the file. */
 export interface DiskFile {
   readonly path: string;
-  /** Writes all the buffers one after the other from `position` on. */
+  /** Writes the buffers consecutively, starting at `position`. */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * Like `write`, and these bytes are on disk when it resolves; those of earlier writes need not be. It takes one call to the system
-   * where `write` and `datasync` take two.
+   * Writes the bytes and resolves once they are durable. Earlier writes are not necessarily synced. It takes one system
+   * call, where `write` and `datasync` take two.
    */
   writeSynced(bytes: Uint8Array, position: number): Promise<void>;
   /**
-   * Up to `length` bytes from `position`; shorter only at the end of the file. They are a view on `into` if it is
-   * given (at least `length` bytes, not to be touched meanwhile): whoever reads much keeps its memory steady so.
+   * Reads `length` bytes at `position`, or fewer at the end of the file. If `into` is given, the result is a view of
+   * it, which lets a caller read a large file in constant memory. `into` must hold at least `length` bytes and must not
+   * be used during the read.
    */
   read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
-  /** Data and size are on disk when it resolves (fdatasync). A failure must end the process. */
+  /** Resolves once the data and the size are durable (fdatasync). If it fails, the process must exit. */
   datasync(): Promise<void>;
   size(): Promise<number>;
   /** Reserves space and sets the size; new bytes read as zero. */
   allocate(size: number): Promise<void>;
-  /** Gives blocks to a hole in the file, so that syncs there need no new metadata. It may stay a hole, as on a full disk. */
+  /**
+   * Allocates blocks for a hole in the file, so that syncs there need no metadata update. The hole may remain, for
+   * example on a full disk.
+   */
   fillHole(position: number, length: number): Promise<void>;
   truncate(size: number): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Held until released or until the process ends. */
+/** A lock that is held until it is released or the process exits. */
 export interface DiskLock {
   release(): Promise<void>;
 }
 
-/** The file system as the server needs it; the simulation's form can drop what was not synced. */
+/** The file system operations that the server uses. The simulated implementation can drop unsynced data. */
 export interface Disk {
-  /** "create" fails if the file exists, "write" opens or creates it, "read" and "existing" (read and write) want it to exist. */
+  /**
+   * Opens a file. "create" fails if the file exists, and "write" creates it if necessary. "read" and "existing" (read
+   * and write) require it to exist.
+   */
   open(path: string, mode: "create" | "write" | "existing" | "read"): Promise<DiskFile>;
-  /** File names without their folder, sorted bytewise; rejects if there is no such folder. */
+  /** Returns the names in a folder, sorted bytewise. Rejects if the folder does not exist. */
   list(path: string): Promise<readonly string[]>;
   exists(path: string): Promise<boolean>;
-  /** Makes the folder and its parents with mode 0700. */
+  /** Creates the folder and its parents with mode 0700. */
   makeFolder(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file or a folder with all that is in it; nothing happens if there is none. */
+  /** Removes a file, or a folder with its contents. Does nothing if the path does not exist. */
   remove(path: string): Promise<void>;
   /** Makes the entries of the folder (new, renamed and removed names) durable. */
   syncFolder(path: string): Promise<void>;
-  /** Refuses with a DiskError if another process holds it. */
+  /** Takes an exclusive lock. Rejects with a DiskError if another process holds it. */
   lock(path: string): Promise<DiskLock>;
 }

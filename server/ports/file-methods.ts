@@ -1,6 +1,6 @@
 import type { DiskFile } from "./disk.ts";
 
-/** A file as a plain object, for a wrapper that replaces some of its methods. */
+/** Returns a file's methods as a plain object, so that a wrapper can spread it and override some of them. */
 export function fileMethods(file: DiskFile): DiskFile {
   return {
     path: file.path,

@@ -1,6 +1,6 @@
 import type { ClientGuard } from "./client-guard.ts";
 
-/** What of a socket matters here. */
+/** The part of a socket that `guardSocket` uses. */
 export interface ClientSocket {
   emit: (event: string | symbol, ...values: unknown[]) => boolean;
   destroy(): unknown;
@@ -9,13 +9,13 @@ export interface ClientSocket {
 }
 
 /**
- * Makes a connection the work of its client: what is set up for it here, and every event of its socket. Sessions, parsers and
- * requests inherit that, whoever handles them.
+ * Runs a connection's setup, and every event of its socket, as one unit of client work. Sessions, parsers and requests
+ * on the connection inherit that context, whichever code handles them.
  */
 export function guardSocket(guard: ClientGuard, socket: ClientSocket, setUp: () => void | Promise<void>): void {
   const work = { name: `connection from ${formatRemoteAddress(socket)}`, fail: () => void socket.destroy() };
   const emit = socket.emit.bind(socket);
-  // Node calls back from the socket's handle as nobody in particular.
+  // Node emits socket events from the native handle, outside the context of any client work.
   socket.emit = (event, ...values) => {
     let hasListeners = false;
     guard.run(work, () => {
@@ -26,7 +26,7 @@ export function guardSocket(guard: ClientGuard, socket: ClientSocket, setUp: () 
   guard.run(work, setUp);
 }
 
-/** `address:port` of the other side. */
+/** Returns the remote end of a socket as `address:port`. */
 export function formatRemoteAddress({ remoteAddress, remotePort }: ClientSocket): string {
   return `${remoteAddress ?? "unknown"}:${String(remotePort ?? 0)}`;
 }

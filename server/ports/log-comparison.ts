@@ -1,27 +1,35 @@
 import type { Index, NodeId, Term } from "../base/ids.ts";
 
-/** The last entry of a log. */
+/** The last entry of a member's log, with that member's applied position. */
 export interface LogEnd {
   readonly index: Index;
   readonly term: Term;
-  /** A checksum of its request; 0: it holds none, or is compacted. */
+  /** A checksum of the entry's request. It is 0 if the entry holds no request or has been compacted. */
   readonly fingerprint: number;
-  /** The last entry that is applied, and so committed. */
+  /** The index of the last applied entry, which is therefore committed. */
   readonly appliedIndex: Index;
   readonly appliedTerm: Term;
-  /** The voters as of that entry; none: the member has not said, or has applied nothing. */
+  /** The voters as of the applied entry. Empty if the member did not report them or has applied nothing. */
   readonly voters: readonly NodeId[];
 }
 
-/** What members tell each other of their logs before raft hears a message: raft takes it for granted that no disk goes back in time. */
+/**
+ * Compares this member's log with a peer's before Raft receives the peer's messages. Raft itself assumes that a disk
+ * never reverts to an older state.
+ */
 export interface LogComparison {
   end(): LogEnd;
-  /** How far this member has applied its log, for its peers to remember; 0: they keep what they have. */
+  /** Returns the applied index for peers to record. 0 means that they keep the index that they have. */
   appliedIndexToReport(): Index;
-  /** What a peer, who may be a stranger, remembers of that. */
+  /** Handles the applied index that a peer has recorded for this member. The peer need not be a known member. */
   onRecordedIndex(peer: NodeId, applied: Index): void;
-  /** Whether this member has another request under the same index and term, or has committed another entry. */
+  /**
+   * Checks whether this member has a different request at the same index and term, or has committed a different entry.
+   */
   contradicts(end: LogEnd): boolean;
-  /** A process of a member is met for the first time. True if it lacks entries that it has acknowledged to this one. */
+  /**
+   * Handles the first contact with a peer's process. Returns true if the peer lacks entries that it has acknowledged to
+   * this member.
+   */
   onFirstContact(peer: NodeId, end: LogEnd): boolean;
 }

@@ -133,17 +133,20 @@ export interface LogClient {
   /** Called when peers report a removal that this member doubts or has refuted. It must be saved for the next start. */
   onRemovalDisputed(dispute: RemovalDispute): void;
   /**
-   * Called when a peer's history has diverged from this member's, because their logs began with different data.
-   * `isOutvoted` means that the voters not known to have diverged are not a majority.
+   * Called when a peer has a different data origin, which means that its log began with different data. `isOutvoted`
+   * means that the voters not known to differ are not a majority.
    */
   onOriginMismatch(isOutvoted: boolean): void;
-  /** Called when these peers report that they knew this member with another disk and have continued without it. */
+  /**
+   * Called when these peers report that they knew this member with another log ID, and that their cluster has continued
+   * without it.
+   */
   onSuperseded(reporters: readonly NodeId[]): void;
 }
 
 /** What must be persisted about peers that report this member as removed. */
 export interface RemovalDispute {
-  /** The peers that reported it before this process had a leader, while there still is none. */
+  /** The peers that reported the removal before this process had a leader. It is empty once there is a leader. */
   readonly unconfirmed: readonly NodeId[];
   /**
    * The peers whose report was wrong, because the cluster has worked with this member since. They are not counted
@@ -174,7 +177,10 @@ export interface LogStart {
   readonly catchUpBytes: number;
   readonly requestTimeoutMs: number;
   readonly recovered: RecoveredLog;
-  /** The data that the log began with, and a random ID from its first start. Peers compare both. */
+  /**
+   * Identifies the data that the log began with. Peers compare it, and also `logId`, a random ID from the log's first
+   * start.
+   */
   readonly dataOrigin: string | undefined;
   readonly logId: bigint;
   /** Whether this is the member's first start. */

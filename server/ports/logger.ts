@@ -1,4 +1,4 @@
-/** What a log line carries besides its message; bigint ids are to be given as hexadecimal text. */
+/** The structured fields of a log line. Pass bigint IDs as hexadecimal strings. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /** Structured logging. Messages and field names follow etcd's, because people search for them. */

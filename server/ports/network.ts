@@ -1,73 +1,85 @@
 import type { ClusterId, Index, LeaseId, NodeId, Revision, Term } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
 
-/** Where a member can be reached by its peers. */
+/** A member's ID and the URLs at which its peers reach it. */
 export interface PeerAddress {
   readonly id: NodeId;
-  /** Scheme, host and port each; tried in turn. */
+  /** URLs with a scheme, a host and a port. They are tried in order. */
   readonly peerUrls: readonly string[];
 }
 
-/** The database that goes with a MsgSnap: a bbolt file, opened again for every attempt. */
+/** The bbolt file that accompanies a MsgSnap. It is opened again for each attempt. */
 export interface SnapshotBody {
   readonly sizeBytes: number;
   /**
-   * Pieces of the file from its start, each valid only until the next is asked for; closes what it opened when it is finished
-   * or abandoned.
+   * Yields the file in chunks from its start. Each chunk is valid only until the next one is requested. The iterator
+   * closes what it opened when it finishes or is abandoned.
    */
   read(): AsyncIterable<Uint8Array>;
-  /** Called once, when the body is needed no more. */
+  /** Releases the body. It is called once, after the last use. */
   release(): Promise<void>;
 }
 
 /**
- * Carries raft messages between members. Loss is allowed everywhere, order within one peer is kept where streams
- * are up; what cannot be sent is reported by `PeerHandlers.onUnreachable`. Nothing here blocks or throws.
+ * Carries Raft messages between members. Any message may be lost. Messages to one peer stay in order while its streams
+ * are up. A failure to send is reported through `PeerHandlers.onUnreachable`. No method blocks or throws.
  */
 export interface Network {
-  /** Hands over one turn's messages; never MsgSnap, never a message to oneself. */
+  /** Sends the messages of one event-loop iteration. They must not include a MsgSnap or a message to this member. */
   send(messages: readonly Message[]): void;
-  /** Streams a snapshot; ends with `PeerHandlers.onSnapshotSent`. */
+  /** Streams a snapshot, and reports the result through `PeerHandlers.onSnapshotSent`. */
   sendSnapshot(message: Message, body: SnapshotBody): void;
   /**
-   * Whether a message to the peer leaves this member at once. Proposals are sent only then: they wait where they can be
-   * taken back when their time is over.
+   * Checks whether a message to the peer would be sent immediately. Proposals are sent only in that case. Until then
+   * they stay in a queue from which they can be removed when their deadline passes.
    */
   canSendNow(id: NodeId): boolean;
-  /** A proposal that was sent is wanted no more: cuts the connections in which it may still wait for a peer that is silent. */
+  /**
+   * Signals that a sent proposal was abandoned. Closes the connections to silent peers, in which it may still be
+   * buffered.
+   */
   withdrawProposals(): void;
-  /** This process has stood still and heard nobody: no peer was silent meanwhile. */
+  /** Signals that this process was paused. The pause must not count as silence of any peer. */
   afterPause(): void;
   addPeer(peer: PeerAddress): void;
   updatePeer(peer: PeerAddress): void;
   removePeer(id: NodeId): void;
-  /** Since when (monotonic ms) messages have come in from the peer without a break; undefined: not connected. */
+  /**
+   * Returns the monotonic time since which the peer has been continuously connected, or undefined if it is not
+   * connected.
+   */
   activeSinceMs(id: NodeId): number | undefined;
-  /** Whether anything has come from the peer since this process last stood still: until then it may be gone without our knowing. */
+  /**
+   * Checks whether anything has arrived from the peer since this process last paused. If not, the peer may have failed
+   * unnoticed.
+   */
   isSeenSincePause(id: NodeId): boolean;
-  /** Whether the peer has shown itself to be etcd's server. */
+  /** Checks whether the peer has been identified as an etcd server. */
   isEtcd(id: NodeId): boolean;
   close(): Promise<void>;
 }
 
-/** What one member answers about a lease to another. */
+/** A member's response to a peer's request for the TTL of a lease. */
 export interface LeaseTimeToLive {
   readonly id: LeaseId;
-  /** seconds */
+  /** The remaining TTL in seconds. */
   readonly ttl: number;
   readonly grantedTtl: number;
   readonly keys: readonly Uint8Array[];
 }
 
-/** What became of an entry of the log on a member; pending: it has not come so far, or cannot be asked. */
+/**
+ * The result of applying a log entry on a member. "pending" means that the member has not reached the entry or cannot
+ * be queried.
+ */
 export type EntryOutcome = "applied" | "failed" | "pending";
 
 export interface PeerVersion {
   readonly etcdserver: string;
-  /** "not_decided" before the cluster has a version. */
+  /** The cluster version, or "not_decided" before the cluster has one. */
   readonly etcdcluster: string;
   readonly storage: string;
-  /** Present only on Kvorum members: the release. Its presence allows ConfChangeV2. */
+  /** The Kvorum release, which etcd members omit. Its presence allows ConfChangeV2. */
   readonly kvorum?: string;
 }
 
@@ -78,11 +90,11 @@ export interface PeerHashKv {
   readonly hashRevision: Revision;
 }
 
-/** The members of a cluster as one of them lists them at /members (etcd's member JSON, decoded). */
+/** A cluster's members, decoded from the etcd-style JSON that one member serves at /members. */
 export interface RemoteMembers {
   readonly clusterId: ClusterId;
   readonly members: readonly RemoteMember[];
-  /** How far the one that answers has applied its log; etcd does not say. */
+  /** The applied index of the responding member. etcd does not report it. */
   readonly applied?: Index | undefined;
   readonly appliedTerm?: Term | undefined;
 }
@@ -95,7 +107,10 @@ export interface RemoteMember {
   readonly isLearner: boolean;
 }
 
-/** Requests to another member's peer port. They reject with a DomainError, the peer's answer, or a PeerCallError. */
+/**
+ * Requests to another member's peer port. They reject with a DomainError if the peer responds with a known error, and
+ * otherwise with a PeerCallError.
+ */
 export interface PeerCalls {
   version(peerUrls: readonly string[], timeoutMs: number): Promise<PeerVersion>;
   members(peerUrls: readonly string[], timeoutMs: number): Promise<RemoteMembers>;
@@ -104,6 +119,6 @@ export interface PeerCalls {
   leaseTimeToLive(peerUrls: readonly string[], id: LeaseId, keys: boolean, timeoutMs: number): Promise<LeaseTimeToLive>;
   promote(peerUrls: readonly string[], id: NodeId, timeoutMs: number): Promise<readonly RemoteMember[]>;
   hashKv(peerUrls: readonly string[], revision: Revision, timeoutMs: number): Promise<PeerHashKv>;
-  /** Asked by a member that cannot work the entry out. */
+  /** Requests a peer's result for an entry that this member failed to apply. */
   entryOutcome(peerUrls: readonly string[], index: Index, timeoutMs: number): Promise<EntryOutcome>;
 }

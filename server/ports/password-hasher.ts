@@ -1,10 +1,11 @@
-/** Hashes passwords with bcrypt, which is meant to be slow: never on the event loop. */
+/** Hashes passwords with bcrypt. bcrypt is deliberately slow, so it never runs on the event loop. */
 export interface PasswordHasher {
-  /** The bcrypt text of a password. Rejects with the fault too-many-requests if too much is waiting. */
+  /** Returns the bcrypt hash of a password. Rejects with the fault too-many-requests if the queue is full. */
   hash(password: string): Promise<string>;
   /**
-   * Whether a password is the one that a bcrypt text was made of; a text that is none matches nothing. What is not wanted
-   * any more when its turn comes is left out, and rejects with the fault canceled. Fault too-many-requests as above.
+   * Checks a password against a bcrypt hash. A malformed hash matches no password. If `isWanted` returns false when the
+   * check leaves the queue, it is skipped and rejects with the fault canceled. Rejects with too-many-requests if the
+   * queue is full.
    */
   matches(password: string, hash: string, isWanted: () => boolean): Promise<boolean>;
 }

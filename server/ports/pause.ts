@@ -1,13 +1,13 @@
 import type { Clock } from "./clock.ts";
 
-/** Lets everything else that is due happen first. */
+/** Yields to the event loop, so that other pending work runs first. */
 export function nextIteration(clock: Clock): Promise<void> {
   return new Promise((resolve) => {
     clock.nextIteration(resolve);
   });
 }
 
-/** Waits. */
+/** Resolves after `delayMs` on the given clock. */
 export function pause(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => {
     clock.after(delayMs, resolve);

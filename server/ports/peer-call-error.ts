@@ -1,6 +1,6 @@
 /**
- * A call to a peer led to no answer that can be used: no connection, no time left, an HTTP status or bytes that mean
- * nothing. It names the URL. The peer, or another URL of it, may answer a little later.
+ * A call to a peer produced no usable response, because of a connection failure, a timeout, an unexpected HTTP status
+ * or a malformed body. The message names the URL. A later retry, or another URL of the peer, may succeed.
  */
 export class PeerCallError extends Error {
   override readonly name = "PeerCallError";

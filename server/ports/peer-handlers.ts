@@ -24,12 +24,12 @@ export type DataMismatch =
   | "duplicate-peer"
   | "duplicate-self";
 
-/** A peer that waits for an answer. */
+/** A peer that is waiting for a response. */
 export interface PeerCaller {
   readonly isCancelled: boolean;
 }
 
-/** What peers ask the replicated state. Answers that are no success are DomainErrors. */
+/** Handlers for peer requests that need the replicated state. They reject with a DomainError if a request fails. */
 export interface PeerRequestHandlers {
   members(): Promise<readonly RemoteMember[]>;
   version(): Promise<PeerVersion>;
@@ -41,31 +41,34 @@ export interface PeerRequestHandlers {
   entryOutcome(index: Index): Promise<EntryOutcome>;
 }
 
-/** What a member does with that which arrives on its peer port. */
+/** Handlers for everything that arrives on the peer port, and for events of the transport. */
 export interface PeerHandlers extends PeerRequestHandlers {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly comparison: LogComparison;
-  /** To be called before it is judged who has been silent for too long: the process may have stood still. */
+  /** Checks whether this process was paused. Call it before deciding that a peer has been silent for too long. */
   checkForPause(): void;
   onMessage(message: Message): void;
-  /** Takes the database of a MsgSnap; resolves once raft has taken the message. The import calls `onProgress`. */
+  /**
+   * Receives the body of a MsgSnap, and resolves once the message has been passed to Raft. The import calls
+   * `onProgress`.
+   */
   onSnapshot(message: Message, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<void>;
-  /** Whether a snapshot that is coming in is to be awaited although another one is offered. */
+  /** Checks whether the incoming snapshot transfer should continue although another snapshot is offered. */
   isSnapshotStillUseful(incoming: Message, offered: Message): boolean;
   onUnreachable(id: NodeId): void;
   onSnapshotSent(id: NodeId, isDelivered: boolean): void;
-  /** A peer says that this member was removed from the cluster. */
+  /** Called when a peer reports that this member was removed from the cluster. */
   onRemoved(reporter: NodeId): void;
-  /** A peer and this member must not hear each other. */
+  /** Called when a peer's data is incompatible with this member's, so that they must not exchange messages. */
   onDataMismatch(peer: NodeId, mismatch: DataMismatch): void;
-  /** A member has joined again with an empty disk, which its cluster can do without. */
+  /** Called when a member has rejoined with an empty disk. The cluster does not need the data that it lost. */
   onRejoined(peer: NodeId): void;
-  /** A peer has opened its stream: it hears this member from now on. */
+  /** Called when a peer has opened its stream, and can therefore receive this member's messages. */
   onPeerConnected(id: NodeId): void;
-  /** A peer has hung up, which may mean that what it proposed is wanted no more. */
+  /** Called when a peer has disconnected, which may mean that it has abandoned its proposals. */
   onPeerDisconnected(id: NodeId): void;
-  /** Whether there is a leader. */
+  /** Checks whether this member knows a leader. */
   hasLeader(): boolean;
   isKnown(id: NodeId): boolean;
   isRemoved(id: NodeId): boolean;

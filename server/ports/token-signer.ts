@@ -1,14 +1,17 @@
-/** What a signed token says: who has logged in, and at which revision of the auth store. */
+/** The claims of a signed token: the user, and the revision of the auth store at the login. */
 export interface TokenClaims {
   readonly username: string;
   readonly revision: number;
 }
 
-/** Makes tokens that every member with the same keys can check by itself, and checks them. */
+/** Signs and verifies tokens. Every member that has the same keys can verify a token on its own. */
 export interface TokenSigner {
-  /** False: there is only a public key, so tokens can be checked and not made. */
+  /** False if only a public key is configured, so that tokens can be verified but not signed. */
   readonly canSign: boolean;
   sign(claims: TokenClaims): Promise<string>;
-  /** What a token says; undefined if it was not signed here, has expired, or is none. At once for one that was seen before. */
+  /**
+   * Returns a token's claims, or undefined if the token is malformed, has expired, or was not signed with these keys.
+   * It returns synchronously for a token that it has seen before.
+   */
   verify(token: string): TokenClaims | undefined | Promise<TokenClaims | undefined>;
 }

@@ -1,18 +1,21 @@
-/** What a span says of its work, by name. */
+/** The attributes of a span, by name. */
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>;
 
-/** A piece of work that is being traced. */
+/** A traced unit of work. */
 export interface Span {
-  /** Begins a part of it. */
+  /** Starts a child span. */
   begin(name: string, attributes: SpanAttributes): Span;
-  /** `failure`: the server was at fault, in these words. */
+  /** Ends the span. Pass `failure`, an error message, if the server caused the work to fail. */
   end(attributes?: SpanAttributes, failure?: string): void;
 }
 
 /** Distributed tracing. */
 export interface Tracer {
-  /** Begins the span of a call, within the trace that its metadata name (W3C Trace Context). Undefined: it is not sampled. */
+  /**
+   * Starts the span of a call, within the trace that its metadata names (W3C Trace Context). Returns undefined if the
+   * call is not sampled.
+   */
   beginCall(name: string, metadata: (key: string) => string | undefined): Span | undefined;
-  /** Sends what has not been sent. Never rejects. */
+  /** Flushes the spans that have not been exported. Never rejects. */
   close(): Promise<void>;
 }

@@ -4,11 +4,14 @@ import type { PastRemoval } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { MessageType } from "../../proto/raft-message.ts";
 
-/** How often the log says what is waited for, and when for the first time: others may have elected a leader by then. */
+/**
+ * The interval between warnings about the hold. The first warning is delayed, because the other members may elect a
+ * leader in that time.
+ */
 const REMINDER_INTERVAL_MS = 60_000;
 const FIRST_REMINDER_MS = 5000;
 
-/** By these somebody becomes leader with this member's help. */
+/** The messages through which this member could help to elect a leader. */
 const ELECTION_MESSAGES: ReadonlySet<MessageType> = new Set([
   MessageType.Vote,
   MessageType.PreVote,
@@ -27,8 +30,8 @@ export interface ElectionHoldOptions {
 /**
  * Keeps a member from campaigning and voting after peers have reported that the cluster continued without it. The hold
  * begins when the member decides to exit for that reason, and applies again at its next start. If the peers repeat the
- * report, the member exits again (`removal-claims`, `other-data`). If a leader is elected without it, the hold is
- * lifted.
+ * report, the member exits again (`RemovalReports`, `IncompatiblePeers`). If a leader is elected without it, the hold
+ * is lifted.
  *
  * Ordinary messages from peers do not lift the hold: those peers may not have applied the removal yet, or may run on an
  * older copy of their disks. The hold costs nothing, because a removed member never rejoins under the same ID, and a
@@ -46,22 +49,25 @@ export class ElectionHold {
     this.#nextReminderMs = options.clock.monotonicMs() + FIRST_REMINDER_MS;
   }
 
-  /** Whether this member neither stands for election nor votes. */
+  /** Whether this member must neither campaign nor vote. */
   get isActive(): boolean {
     return this.#isExiting || this.#pastRemoval !== undefined;
   }
 
-  /** Whether a message is not for a member that abstains. */
+  /** Checks whether a message must be dropped because of the hold. */
   shouldDrop(type: MessageType): boolean {
     return this.isActive && ELECTION_MESSAGES.has(type);
   }
 
-  /** The member ends, in a moment. */
+  /** Starts the hold for a member that is about to exit. */
   holdUntilExit(): void {
     this.#isExiting = true;
   }
 
-  /** To be called at every tick. */
+  /**
+   * Lifts the hold from an earlier process once there has been a leader, and logs reminders until then. Call it on
+   * every tick.
+   */
   tick(): void {
     if (!this.#pastRemoval) return;
     const { clock, logger, hasHadLeader } = this.#options;

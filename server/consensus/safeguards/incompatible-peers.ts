@@ -9,7 +9,10 @@ export interface IncompatiblePeersOptions {
   readonly raft: Pick<RawNode, "status">;
   readonly logger: Logger;
   readonly client: Pick<LogClient, "onOriginMismatch">;
-  /** Whether this data dir may be one that was begun in the place of a lost one: it has not been in service, or ended for that reason. */
+  /**
+   * Whether this data directory may have been created in place of a lost one. That is the case on its first start, or
+   * if an earlier process left a removal marker.
+   */
   readonly mayBeSuperseded: boolean;
   readonly onSuperseded: LogClient["onSuperseded"];
 }
@@ -47,18 +50,21 @@ const MAJORITY_LOST_DISKS_MESSAGE =
   "all data directories and stop the other members. Then start this member with --force-new-cluster and " +
   "add the others again with empty data directories. This discards any writes that they have accepted since";
 
-/** How many differences are told: strangers can call themselves by any id. */
+/** The most mismatches that are reported. An unknown peer can use any ID, so the set needs a limit. */
 const MAX_REPORTED = 100;
 
-/** Peers with whose data this member's do not go together. They and this member hear nothing of each other. */
+/**
+ * Tracks peers whose data is incompatible with this member's, and logs each mismatch once. The transport drops messages
+ * to and from these peers.
+ */
 export class IncompatiblePeers {
   readonly #options: IncompatiblePeersOptions;
-  /** Which differences to which peers were told. */
+  /** The pairs of peer and mismatch that have been reported. */
   readonly #reported = new Set<string>();
-  /** Peers whose logs began after other data. */
+  /** Peers whose logs began with different data. */
   readonly #peersWithOtherOrigin = new Set<NodeId>();
   readonly #peersWithLostDisk = new Set<NodeId>();
-  /** Peers whose cluster works without this member. */
+  /** Peers whose cluster has continued without this member. */
   readonly #supersedingPeers = new Set<NodeId>();
 
   constructor(options: IncompatiblePeersOptions) {
@@ -80,8 +86,11 @@ export class IncompatiblePeers {
   }
 
   /**
-   * One of this member's own cluster has one voice: it alone may have been started with --force-new-cluster. A stranger speaks for a cluster
-   * that this member's log knows nothing of, as it does if its founder founds it again.
+   * Decides whether to believe that the cluster has continued without this member. A peer in this member's
+   * configuration counts as one vote, because it alone may have been started with --force-new-cluster.
+   *
+   * A peer outside the configuration is believed immediately. It belongs to a cluster that this member's log does not
+   * know, as happens when an initial member bootstraps a second time.
    */
   #onSuperseded(peer: NodeId): void {
     const { raft, mayBeSuperseded, onSuperseded } = this.#options;

@@ -10,14 +10,14 @@ import { jointVoters } from "../../raft/quorum-joint.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import type { KnownMembers } from "../known-members.ts";
 
-/** Strangers can call themselves by any id. */
+/** An unknown peer can use any ID, so the set of reporters needs a limit. */
 const MAX_REPORTERS = 32;
-/** Of each end of an entry. The id of its request is at one of them. */
+/** The bytes at each end of an entry that its fingerprint covers. The request ID is at one of the ends. */
 const FINGERPRINT_BYTES = 256;
 
 export interface OlderCopyGuardOptions {
   readonly raft: Pick<RawNode, "status" | "basicStatus" | "resetMemberProgress">;
-  /** What the WAL has synced. */
+  /** The part of the log that the WAL has synced. */
   readonly logId: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
   readonly logger: Logger;
   readonly members: Pick<KnownMembers, "isKnown" | "isRemoved">;
@@ -25,20 +25,23 @@ export interface OlderCopyGuardOptions {
 }
 
 /**
- * Keeps a member that runs on an older copy of its data dir from electing a leader without the writes that it has forgotten. Raft
- * relies on a voter's log to hold all that it acknowledged (Raft thesis 3.6.1).
+ * Keeps a member that runs on an older copy of its data directory from electing a leader that lacks the writes that it
+ * has forgotten. Raft relies on a voter's log to hold everything that the voter acknowledged (Raft thesis 3.6.1).
  *
- * Peers remember how far a member had applied its log. One whose log is shorter than that helps to elect only the voter with the
- * newest log of all, so every voter has to be there. That also lets a cluster come back from copies of different ages. The guard ends
- * once the member has caught up with a leader.
+ * Peers record each member's applied index. A member whose log is shorter than that index helps to elect only the voter
+ * with the newest log, which requires all voters to be running. This also lets a cluster recover from copies of
+ * different ages. The guard is lifted once the member has caught up with a leader.
  */
 export class OlderCopyGuard implements LogComparison {
   readonly #options: OlderCopyGuardOptions;
-  /** Peers that remember a longer log. */
+  /** Peers that have recorded an applied index beyond the end of this member's log. */
   readonly #reporters = new Set<NodeId>();
-  /** Where the other voters' logs end, as they said when they were met or asked for votes. */
+  /** The ends of the other voters' logs, as reported at first contact or in a vote request. */
   readonly #peerLogEnds = new Map<NodeId, EntryId>();
-  /** Of the peer that has applied the most: a copy may name voters that have been removed since. */
+  /**
+   * The log end of the peer with the highest applied index. Its voters matter because a copy may list voters that have
+   * since been removed.
+   */
   #mostAdvancedPeer: LogEnd | undefined;
   #leaderCommit: Index = 0;
 
@@ -46,17 +49,19 @@ export class OlderCopyGuard implements LogComparison {
     this.#options = options;
   }
 
-  /** An index that this member's log never falls below; 0 while its peers know better. */
+  /**
+   * Returns an index that this member's log will never fall below. Returns 0 while peers have recorded a higher one.
+   */
   appliedIndexToReport(): Index {
     return this.#isActive ? 0 : this.#applied;
   }
 
-  /** A copy from a time when this member was the only voter would need nobody's vote. */
+  /** False for an older copy in which this member is the only voter, because it would win without any other vote. */
   get mayCampaign(): boolean {
     return !this.#isActive || this.#otherVoters().length > 0;
   }
 
-  /** Whether each other voter has had its say on this member's log. */
+  /** Whether every other voter has compared its log with this member's. */
   get hasAllLogEnds(): boolean {
     return this.#otherVoters().every((id) => this.#peerLogEnds.has(id));
   }
@@ -99,7 +104,8 @@ export class OlderCopyGuard implements LogComparison {
   onRecordedIndex(peer: NodeId, applied: Index): void {
     const { raft, logId, logger, members, onFailure } = this.#options;
     if (applied === 0 || members.isRemoved(peer)) return;
-    // A lone leader knows every member that has ever heard it, unless it has elected itself on a copy before that one called.
+    // A sole leader knows every member that has ever followed it, unless it elected itself on an older copy before that
+    // peer connected.
     const isLeader = raft.basicStatus().role === "leader";
     if (!members.isKnown(peer) && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
       return onFailure(new ExplainedError(soleVoterMessage(peer)));
@@ -116,7 +122,10 @@ export class OlderCopyGuard implements LogComparison {
     this.#reporters.add(peer);
   }
 
-  /** Whether raft must not see a message: a request for a vote, or a vote, that could elect a log that is not the newest. */
+  /**
+   * Checks whether a message must be kept from Raft: a vote request or a vote that could elect a member without the
+   * newest log.
+   */
   shouldDrop({ type, from, index, logTerm, commit, reject }: Message): boolean {
     if (type === MessageType.App) this.#leaderCommit = commit;
     if (!this.#isActive) return false;
@@ -129,11 +138,11 @@ export class OlderCopyGuard implements LogComparison {
     return !this.#isNewest(this.end());
   }
 
-  /** To be called at every tick. */
+  /** Lifts the guard once the member has caught up. Call it on every tick. */
   tick(): void {
     if (!this.#isActive) return;
     const { members, logger } = this.#options;
-    // After --force-new-cluster the former members have no say.
+    // Reports from members that --force-new-cluster has removed do not count.
     if (!this.#hasCaughtUp() && ![...this.#reporters].every((id) => members.isRemoved(id))) return;
     this.#reporters.clear();
     logger.info("this member votes normally again");
@@ -148,7 +157,10 @@ export class OlderCopyGuard implements LogComparison {
     return this.#reporters.size > 0;
   }
 
-  /** Only requests have a print: founders may name each other differently in their first entries. */
+  /**
+   * Describes the entry at `index`. Only requests have a fingerprint, because initial members may use different names
+   * for each other in their first entries.
+   */
   #endAt(index: Index): Pick<LogEnd, "index" | "term" | "fingerprint"> {
     const { logId } = this.#options;
     const isInLog = index >= logId.firstIndex() && index <= logId.lastIndex();
@@ -160,7 +172,10 @@ export class OlderCopyGuard implements LogComparison {
     return { index, term: logId.term(index) ?? 0, fingerprint };
   }
 
-  /** All that earlier leaders committed comes before the present one's entries. */
+  /**
+   * Checks whether this member has applied the leader's commit index and an entry of its term. Everything that earlier
+   * leaders committed precedes such an entry.
+   */
   #hasCaughtUp(): boolean {
     const { raft, logId } = this.#options;
     const { leader, term, applied } = raft.basicStatus();
@@ -174,7 +189,7 @@ export class OlderCopyGuard implements LogComparison {
     });
   }
 
-  /** Whether a voter is known to have been removed, by an entry that a log with this end has. */
+  /** Checks whether a voter is known to have been removed by an entry that a log with this end contains. */
   #isRemovedVoter(voter: NodeId, end: EntryId): boolean {
     if (!this.#mostAdvancedPeer) return false;
     const { appliedIndex: index, appliedTerm: term, voters } = this.#mostAdvancedPeer;

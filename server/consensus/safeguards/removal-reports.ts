@@ -5,9 +5,11 @@ import type { Logger } from "../../ports/logger.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";
 
-/** After so long those who cannot be reached are not waited for any more: streams have been opened by then, or are dead. */
+/** How long to wait for unreachable peers. By then their streams are either open or dead. */
 const PEER_WAIT_MS = 5000;
-/** So many election timeouts later a removed member has given up its leader, whose last heartbeat came before the claim. */
+/**
+ * After this many election timeouts, a removed member has lost its leader, whose last heartbeat came before the report.
+ */
 const LEADER_LOSS_TIMEOUTS = 3;
 
 export interface RemovalReportsOptions {
@@ -18,28 +20,33 @@ export interface RemovalReportsOptions {
   readonly electionTimeoutMs: number;
   /** Whether this process has known a leader. */
   readonly hasHadLeader: () => boolean;
-  /** Whom a working cluster has refuted before this process began. */
+  /** The peers whose reports a working cluster refuted before this process started. */
   readonly refuted: readonly NodeId[];
-  /** The cluster has removed this member, as these say. */
+  /** Called when the reports of these peers show that the cluster has removed this member. */
   readonly onRemoved: (reporters: readonly NodeId[]) => void;
-  /** To be remembered, in the place of what was said before: the power may fail at any moment. */
+  /**
+   * Called with the state to persist, which replaces the previous one. It must be saved because the power may fail at
+   * any moment.
+   */
   readonly onDisputed: (dispute: RemovalDispute) => void;
 }
 
 /**
- * What peers say of this member's removal. One of them alone may have been started with --force-new-cluster, and removed the
- * others in a history of its own, which goes under the same cluster id: a majority that runs would end itself if it believed that.
- * So a claim counts if those who do not make it are no majority, and one that a working cluster has refuted never counts again: the
- * next time that this member has no leader may be a restart of another one, or a blackout after which the claimant is up first.
+ * Decides whether to believe peers that report this member as removed.
  *
- * Members that were down meanwhile are another matter: they come back to a cluster that has gone on without them, and must not
- * found a second one out of the old majority. Who has not heard a leader since it started does not stand for election while
- * somebody claims that it was removed, and believes it if none comes.
+ * A single peer may have been started with --force-new-cluster, and removed the others in a diverged history under the
+ * same cluster ID. A working majority must not exit because of it. Reports therefore count only if the remaining voters
+ * are not a majority. A peer that a working cluster has refuted never counts again, because this member may later lack
+ * a leader for another reason: a restart of another member, or a power outage after which that peer starts first.
+ *
+ * Members that were down during their removal are a different case. They must not form a second cluster from the old
+ * majority. A member that has had no leader since it started therefore does not campaign while a report is pending, and
+ * believes the report if no leader appears.
  */
 export class RemovalReports {
   readonly #options: RemovalReportsOptions;
   readonly #reporters = new Set<NodeId>();
-  /** Claimants from before this process had a leader. */
+  /** The peers that reported the removal before this process had a leader. */
   readonly #unconfirmed = new Set<NodeId>();
   readonly #refuted: Set<NodeId>;
   #isWaiting = false;
@@ -49,7 +56,7 @@ export class RemovalReports {
     this.#refuted = new Set(options.refuted);
   }
 
-  /** A peer refuses this member as one that was removed. */
+  /** Handles a peer's report that this member was removed. */
   report(reporter: NodeId): void {
     if (this.#refuted.has(reporter)) return;
     this.#reporters.add(reporter);
@@ -64,19 +71,25 @@ export class RemovalReports {
     if (!this.#isWaiting) this.#scheduleDecision();
   }
 
-  /** There is a leader, elected after all that was said before there was one: it settles the doubt, though not yet who is right for good. */
+  /**
+   * Clears the unconfirmed reports, because a leader was elected after they were made. This does not yet refute the
+   * reporters permanently.
+   */
   onLeader(): void {
     if (this.#unconfirmed.size === 0) return;
     this.#unconfirmed.clear();
     this.#saveDispute();
   }
 
-  /** A peer has another disk, and is a member of this member's cluster: it has forgotten why it was wrong. */
+  /**
+   * Lets a peer's reports count again after it has rejoined this cluster with an empty disk. It has lost the history
+   * that made its report wrong.
+   */
   onRejoined(peer: NodeId): void {
     if (this.#refuted.delete(peer)) this.#saveDispute();
   }
 
-  /** Whether this member must not stand for election. */
+  /** Whether a pending report keeps this member from campaigning. */
   get blocksCampaign(): boolean {
     return this.#isWaiting && !this.#options.hasHadLeader();
   }
@@ -101,7 +114,7 @@ export class RemovalReports {
     this.#options.onRemoved([...this.#reporters]);
   }
 
-  /** Whoever was removed has no leader any more some elections later. */
+  /** Whether there is a leader. A removed member loses its leader within a few election timeouts. */
   get #hasLeader(): boolean {
     return this.#options.raft.status().leader !== NO_NODE;
   }
@@ -123,7 +136,10 @@ export class RemovalReports {
     this.#options.onDisputed({ unconfirmed: [...this.#unconfirmed], refuted: [...this.#refuted] });
   }
 
-  /** Whether this member and those with it, as far as they count, are no majority. */
+  /**
+   * Checks whether this member lacks a majority among the voters that pass `isCounted` and have not reported its
+   * removal.
+   */
   #isMinority(isCounted: (id: NodeId) => boolean): boolean {
     return lacksQuorum(this.#options.raft, (id) => !this.#reporters.has(id) && !this.#refuted.has(id) && isCounted(id));
   }
