@@ -6,42 +6,45 @@ import { writeDurableFile } from "./durable-file.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
 import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "./safeguards/etcd-guard.ts";
 
-/** What we write; a higher number in a data dir means that a newer release wrote it. */
+/** The format version that this release writes. A higher one means that a newer release wrote the data directory. */
 const FORMAT_VERSION = 1;
 
 const STORE_FOLDER = /^store-([0-9a-f]{16})$/;
 
-/** Where everything of one member lies. */
+/** The paths of one member's data. */
 export interface DataFolder {
   readonly root: string;
   readonly member: string;
   readonly wal: string;
-  /** Snapshots on their way in and out. */
+  /** The folder for incoming and outgoing snapshots. */
   readonly snapshots: string;
 }
 
-/** The paths below a data dir; the WAL may be elsewhere. */
+/** Returns the paths in a data directory. The WAL may be outside it. */
 export function dataFolder(root: string, walFolder: string | undefined): DataFolder {
   const member = join(root, "member");
   return { root, member, wal: walFolder || join(member, "wal"), snapshots: join(member, "snap") };
 }
 
-/** What a restore builds, until it is whole and becomes the member's folder. */
+/** Returns the folder that a restore builds. Once complete, it is renamed to the member folder. */
 export function restoringFolder(root: string): string {
   return join(root, "member.restoring");
 }
 
-/** The folder of a store that began at an index: 0, or where a snapshot was taken. */
+/** Returns the folder of a store that was created at `index`, which is 0 or the index of a snapshot. */
 export function storeFolder(folder: DataFolder, index: Index): string {
   return join(folder.member, `store-${index.toString(16).padStart(16, "0")}`);
 }
 
-/** The index in a store's name. */
+/** Returns the index in the name of a store's folder. */
 export function parseStoreIndex(name: string): Index {
   return Number.parseInt(STORE_FOLDER.exec(name)?.[1] ?? "0", 16);
 }
 
-/** The newest store there is. A snapshot's store is complete when it has its name, so the newest one counts. */
+/**
+ * Returns the folder of the newest store, if there is one. A snapshot's store gets its final name only when it is
+ * complete, so the newest store is the valid one.
+ */
 export async function newestStoreFolder(disk: Disk, folder: DataFolder): Promise<string | undefined> {
   if (!(await disk.exists(folder.member))) return undefined;
   const names = (await disk.list(folder.member)).filter((name) => STORE_FOLDER.test(name));
@@ -49,30 +52,36 @@ export async function newestStoreFolder(disk: Disk, folder: DataFolder): Promise
   return newest === undefined ? undefined : join(folder.member, newest);
 }
 
-/** What the last process renamed and did not come to sync is here now, but a power cut would still take it back. */
+/**
+ * Syncs renames that the previous process may have left unsynced. They are visible, but a power failure could still
+ * undo them.
+ */
 export async function syncDirectoryEntries(disk: Disk, folder: DataFolder): Promise<void> {
   for (const path of [folder.wal, dirname(folder.wal), folder.member]) await disk.syncFolder(path);
 }
 
-/** Removes stores that a newer one has replaced, and what a crash has left half made. */
+/** Removes stores that a newer one has replaced, and incomplete files from a crash. */
 export async function removeLeftovers(disk: Disk, folder: DataFolder, keep: string): Promise<void> {
   for (const name of await disk.list(folder.member)) {
     const path = join(folder.member, name);
     if (name.startsWith("store-") && path !== keep) await disk.remove(path);
   }
   for (const name of await disk.list(folder.snapshots)) {
-    // What else is there is somebody's: it may be the log, by --wal-dir.
+    // Leave other files alone. --wal-dir may have put the WAL here.
     if (name.startsWith("store-") || name.endsWith(".snap.db") || name.endsWith(".backlog"))
       await disk.remove(join(folder.snapshots, name));
   }
 }
 
-/** A data dir that is not ours or is newer than we are; its message says what to do. */
+/**
+ * The data directory cannot be used, for example because it belongs to etcd or to a newer release. The message gives
+ * the remedy.
+ */
 export class DataFolderError extends ExplainedError {
   override readonly name = "DataFolderError";
 }
 
-/** Whether an existing data dir is ours to use; throws a DataFolderError if not, and changes nothing. */
+/** Throws a DataFolderError if this release cannot use an existing data directory. It changes nothing. */
 export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
   if (await isPrepared(disk, folder)) {
     await checkFormat(disk, folder);
@@ -110,22 +119,22 @@ function openedByEtcdMessage(folder: DataFolder): string {
   );
 }
 
-/** Makes the folders of a fresh member or checks that an existing one is ours to use. */
+/** Creates the folders of a new member, or checks that an existing data directory can be used. */
 export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
   await checkDataFolder(disk, folder);
   if (await isPrepared(disk, folder)) await disk.makeFolder(folder.snapshots);
   else {
-    // Before there is anything worth keeping in them.
+    // Make the folders durable before any data is written to them.
     for (const path of [folder.root, folder.member, dirname(folder.wal), folder.snapshots]) {
       await makeDurableFolder(disk, path);
     }
     await writeDurableFile(disk, formatFile(folder), `${String(FORMAT_VERSION)}\n`);
   }
-  // After the format file: without that file, older releases take the guard for etcd's database.
+  // This must follow the format file. Without that file, older releases mistake the guard for etcd's database.
   await ensureEtcdGuard(disk, folder);
 }
 
-/** Whether a member of ours has ever begun to use the data dir. */
+/** Checks whether a Kvorum member has ever initialized the data directory. */
 export function isPrepared(disk: Disk, folder: DataFolder): Promise<boolean> {
   return disk.exists(formatFile(folder));
 }
@@ -134,7 +143,7 @@ function formatFile(folder: DataFolder): string {
   return join(folder.member, "format");
 }
 
-/** Throws a DataFolderError if a newer release wrote the data dir. The format file must exist. */
+/** Throws a DataFolderError if a newer release wrote the data directory. The format file must exist. */
 export async function checkFormat(disk: Disk, folder: DataFolder): Promise<void> {
   const path = formatFile(folder);
   const file = await disk.open(path, "read");

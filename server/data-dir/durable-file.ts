@@ -1,10 +1,10 @@
 import { dirname } from "node:path";
 import type { Disk } from "../ports/disk.ts";
 
-/** Far more than any of the small files holds that a member keeps beside its data. */
+/** The read limit, which is far above the size of any of a member's metadata files. */
 const MAX_BYTES = 1024 * 1024;
 
-/** The text of a small file; undefined if there is none. */
+/** Reads a small text file. Returns undefined if it does not exist. */
 export async function readSmallFile(disk: Disk, path: string): Promise<string | undefined> {
   if (!(await disk.exists(path))) return undefined;
   const file = await disk.open(path, "read");
@@ -15,7 +15,7 @@ export async function readSmallFile(disk: Disk, path: string): Promise<string | 
   }
 }
 
-/** Puts a small file in place as a whole: after a crash it is the old one or the new one, and the new one stays. */
+/** Replaces a small file atomically and durably. After a crash, the file has either its old or its new contents. */
 export async function writeDurableFile(disk: Disk, path: string, text: string): Promise<void> {
   const temporaryPath = `${path}.new`;
   await disk.remove(temporaryPath);

@@ -2,9 +2,9 @@ import { dirname } from "node:path";
 import type { Disk } from "../ports/disk.ts";
 
 /**
- * Makes a folder and the parents that it lacks, and makes their names durable: a file whose sync has succeeded is gone
- * after a power cut all the same if the folder that it is in was never entered into its own. The folder's own name is
- * synced even if it is there: an earlier start may have ended between making and syncing it.
+ * Creates a folder and its missing parents, and syncs their directory entries. Even a synced file is lost in a power
+ * failure if its folder's entry was never synced. The entry is synced even if the folder exists, because an earlier
+ * start may have crashed between creating and syncing it.
  */
 export async function makeDurableFolder(disk: Disk, path: string): Promise<void> {
   let topmost = path;

@@ -21,16 +21,18 @@ export interface ForceOptions {
   readonly wal: Pick<Wal, "append">;
   readonly log: RecoveredLog;
   readonly logger: Logger;
-  /** The members as the store has them. */
+  /** The members according to the store. */
   readonly members: readonly PeerAddress[];
-  /** Called before anything is written, with the members that would be removed and the last entry that is kept; rejects if that is wrong. */
+  /**
+   * Called before anything is written, with the members that would be removed and the last entry that is kept. It
+   * rejects if the operation is unsafe.
+   */
   readonly check: (others: readonly PeerAddress[], lastKeptEntry: EntryId) => Promise<void>;
 }
 
 /**
- * Makes a cluster of one out of a member's log (--force-new-cluster): the removal of all other members is appended as
- * committed. The changes go the way of any other once the member runs.
- * Rejects with a BootstrapError if the member has no vote.
+ * Implements --force-new-cluster by appending the removal of all other members to the log as committed entries. They
+ * are applied like any other change once the member runs. Rejects with a BootstrapError if the member is not a voter.
  */
 export async function forceNewCluster(options: ForceOptions): Promise<RecoveredLog> {
   const { selfId, wal, log, logger } = options;
@@ -68,8 +70,9 @@ export async function forceNewCluster(options: ForceOptions): Promise<RecoveredL
 }
 
 /**
- * Entries beyond the known commit index stay, although etcd drops them: the leader may have acknowledged them before it could
- * tell this member. Only a change of members that may not be committed goes, with all that follows it.
+ * Returns the index of the last entry to keep. Unlike etcd, it keeps entries beyond the known commit index, because the
+ * leader may have acknowledged them before this member learned of the commit. Only a membership change that may be
+ * uncommitted is dropped, with all later entries.
  */
 function lastKeptIndex({ hardState, appliedIndex, entries }: RecoveredLog): Index {
   const commit = Math.max(hardState.commit, appliedIndex);
@@ -78,9 +81,9 @@ function lastKeptIndex({ hardState, appliedIndex, entries }: RecoveredLog): Inde
 }
 
 interface EffectiveMembers {
-  /** Of the members that no entry has removed. */
+  /** The addresses of the members that no entry has removed. */
   readonly addresses: ReadonlyMap<NodeId, PeerAddress>;
-  /** Everybody that may take part; a removal of somebody who does not is passed over when it is applied. */
+  /** All IDs that may be members. The removal of an ID that is not a member is skipped when it is applied. */
   readonly ids: ReadonlySet<NodeId>;
   readonly voters: ReadonlySet<NodeId>;
   readonly isJoint: boolean;
@@ -116,7 +119,10 @@ function membersAfter(
   return { addresses, ids, voters: voting, isJoint };
 }
 
-/** Whether it will be refused when it is applied (`cluster/conf-change-plan`), as far as that is about who votes. */
+/**
+ * Checks whether a change will be rejected when it is applied (`cluster/conf-change-plan`). Only the rules about voters
+ * are considered.
+ */
 function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean {
   const { changes } = change;
   const { among } = parseChangeContext(change);

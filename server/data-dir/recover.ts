@@ -45,11 +45,14 @@ import { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
 
-/** Takes up a member where its data dir left it, or begins a new one. Nothing is changed where log and store do not fit. */
+/**
+ * Resumes a member from its data directory, or bootstraps a new one. If the WAL and the store do not belong together,
+ * it throws without changing them.
+ */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
   const { disk, folder, lock: acquireLock } = options;
   if (!(await disk.exists(folder.root))) {
-    // Its volume may be missing: then the log that is elsewhere has lost its store.
+    // The volume may not be mounted. In that case a separate WAL has lost its store, and this check throws.
     await inspectData(disk, folder);
     await makeDurableFolder(disk, folder.root);
   }
@@ -60,30 +63,34 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   try {
     await checkDataFolder(disk, folder);
     if (!(await walExists(disk, folder.wal)) || !(await readLogIdentity(disk, folder.wal))) {
-      // Nothing is made where a log is only missing, or somebody else's.
+      // Check first, so that no folder is created if the WAL is only missing or belongs to another member.
       await inspectData(disk, folder);
       await makeDurableFolder(disk, folder.wal);
     }
-    // A log has a lock of its own: two data dirs may name the same --wal-dir, or one may be a copy of the other.
+    // The WAL has its own lock, because two data directories may use the same --wal-dir, or one may be a copy of the
+    // other.
     if (folder.wal !== folder.root) locks.push(await acquireLock(folder.wal));
     const found = await inspectData(disk, folder);
     await prepareDataFolder(disk, folder);
     const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
     const resumed = found.kind === "resume" ? await restart(options, found) : undefined;
     const member = resumed ?? (await firstStart(options));
-    // Another member, or a person's decision.
+    // Earlier removal reports do not apply to a new member, and --force-new-cluster overrides them.
     if (member.isFresh || options.forcesNewCluster) await removalMarker.clear();
     await recordForceNewCluster(options);
     return { ...member, removalMarker, lock: { release } };
   } catch (error) {
     await release();
-    // What log or store hold cannot be read.
+    // These errors mean that the contents of the WAL or the store cannot be read.
     if (!(error instanceof WalError || error instanceof WireError)) throw error;
     throw new DataFolderError(`data directory ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, { cause: error });
   }
 }
 
-/** Undefined if the member's first start ended before its log held anything: it begins again. */
+/**
+ * Restarts a member from its WAL and store. Returns undefined if its first start was interrupted before the WAL held
+ * anything, so that it must bootstrap again.
+ */
 async function restart(options: RecoverOptions, found: Resumable): Promise<RecoveredMember | undefined> {
   const { disk, folder } = options;
   const { selfId, clusterId, hasBegun } = found.log.contents;
@@ -145,7 +152,10 @@ function checkState({ storageVersion, failedEntries }: StateMachine, folder: Dat
   );
 }
 
-/** In the words of etcd 3.7: the log begins at its marker, and raft with the members that the store remembers. */
+/**
+ * Logs the lines that etcd 3.7 logs at a restart: the log begins at its snapshot marker, and Raft starts with the
+ * members in the store.
+ */
 function logRestartSnapshot(logger: Logger, { index, term }: WalSnapshot, state: RecoveredState): void {
   const { voters, learners } = state.confState ?? EMPTY_CONF_STATE;
   logger.info("constructed a snapshot from WAL record", { "snapshot-index": index });
@@ -186,7 +196,10 @@ async function openLog(
   return { wal, log };
 }
 
-/** Log and store of an earlier release get their marks, now that they fit; a store learns where its log has moved to. */
+/**
+ * Adds marker files to the WAL and the store of an earlier release, after they were found to match. If the WAL has
+ * moved, it records the new location in the store's marker file.
+ */
 async function updateMarkerFiles(
   disk: Disk,
   folder: DataFolder,
@@ -203,8 +216,8 @@ async function updateMarkerFiles(
 }
 
 /**
- * A snapshot's store was put in place and the crash came before the WAL knew of it: say it now. All that the WAL
- * holds is older than that store, or was never committed.
+ * Completes a snapshot install that a crash interrupted after the store was in place, by recording the snapshot in the
+ * WAL. Every entry in the WAL is older than that store, or was never committed.
  */
 async function finishInstall(
   wal: Wal,

@@ -15,20 +15,20 @@ import type { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./bootstrap/same-urls.ts";
 
-/** What a start needs to know. */
+/** The settings and dependencies for starting a member from its data directory. */
 export interface RecoverOptions {
   readonly disk: Disk;
   readonly folder: DataFolder;
   readonly walSegmentBytes?: number | undefined;
   readonly openStore: (folder: string) => Promise<Store>;
-  /** Without `memberId`, which the data dir or the bootstrap tells. */
+  /** The state machine's options, without `memberId`, which comes from the data directory or the bootstrap. */
   readonly machine: Omit<StateMachineOptions, "memberId">;
   readonly cluster: InitialCluster;
   readonly clusterState: "new" | "existing";
-  /** Make a cluster of one out of what the data dir holds; of a data dir that holds nothing it asks nothing. */
+  /** Whether to turn the existing data into a single-member cluster. It has no effect on an empty data directory. */
   readonly forcesNewCluster?: boolean | undefined;
   readonly calls: PeerCalls;
-  /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
+  /** Compares the peer URLs of a joining member. By default, they are compared as strings. */
   readonly sameUrls?: SameUrls | undefined;
   readonly earlyPeers?: FindEarlyPeers | undefined;
   readonly clock: Clock;
@@ -37,21 +37,21 @@ export interface RecoverOptions {
   readonly random: Random;
 }
 
-/** A member as its log and store have it. */
+/** A member's state, as recovered from its WAL and store. */
 export interface RecoveredMember {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
-  /** For the stores that replace this one. */
+  /** The identity of the log, which is written to every store that replaces this one. */
   readonly logIdentity: LogIdentity;
   readonly replica: Replica;
   readonly wal: Wal;
   readonly log: RecoveredLog;
-  /** Whom to talk to until the log tells the members. */
+  /** The peers to contact until the log provides the membership. */
   readonly peers: readonly RemoteMember[];
   readonly isFresh: boolean;
 }
 
-/** A member as it starts: who it is, its state and its log. */
+/** A recovered member, with its removal marker and the lock on its data directory. */
 export interface Recovered extends RecoveredMember {
   readonly removalMarker: RemovalMarker;
   readonly lock: DiskLock;

@@ -5,13 +5,13 @@ import type { WalSnapshot } from "../wal/record.ts";
 import { existingSegments, readWal } from "../wal/wal-contents.ts";
 import { WalError } from "../wal/wal-error.ts";
 
-/** Who wrote a WAL: the record at the head of each of its segments. */
+/** The member that wrote a WAL, from the metadata record at the start of each segment. */
 export interface WalIdentity {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
 }
 
-/** etcd's Metadata message: 1 NodeID, 2 ClusterID, both always written. */
+/** Encodes etcd's Metadata message. Field 1 is NodeID and field 2 is ClusterID. Both are always written. */
 export function encodeWalMetadata({ selfId, clusterId }: WalIdentity): Uint8Array {
   const writer = new WireWriter(new Uint8Array(2 + bigVarintSize(selfId) + bigVarintSize(clusterId)));
   writer.byte(0x08);
@@ -38,20 +38,23 @@ export function decodeWalMetadata(bytes: Uint8Array): WalIdentity {
 /** A valid snapshot marker. */
 export type WalMarker = WalSnapshot;
 
-/** What a WAL says at a glance. */
+/** A summary of a WAL's contents. */
 export interface WalSurvey extends WalIdentity {
   /** The valid snapshot markers, oldest first. */
   readonly markers: readonly WalMarker[];
-  /** There is a term: the member may have promised something. Without one its first start ended before its first entries were written. */
+  /**
+   * Whether the WAL holds a term, so that the member may have voted or acknowledged entries. If not, its first start
+   * was interrupted before the first entries were written.
+   */
   readonly hasBegun: boolean;
-  /** Where the oldest segment begins; what lies before has been released. */
+  /** The first index of the oldest segment. Earlier entries have been released. */
   readonly firstIndex: Index;
   readonly lastIndex: Index;
-  /** The term of an entry; undefined beyond the last one, and before the first. */
+  /** Returns the term of an entry, or undefined if the index is outside the log. */
   readonly termAt: (index: Index) => Term | undefined;
 }
 
-/** Who wrote the WAL, and how far it goes. */
+/** Reads a WAL and returns its owner and its extent. */
 export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> {
   const [first] = await existingSegments(disk, folder);
   const markers: WalSnapshot[] = [];
@@ -79,7 +82,7 @@ export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> 
   };
 }
 
-/** Whether the log has begun, as `surveyWal` says it; reads no further than it needs to. */
+/** Returns the `hasBegun` of `surveyWal`, but reads only as far as necessary. */
 export async function hasLogBegun(disk: Disk, folder: string): Promise<boolean> {
   let hasBegun = false;
   await readWal(disk, folder, (item) => {
@@ -89,12 +92,12 @@ export async function hasLogBegun(disk: Disk, folder: string): Promise<boolean> 
   return hasBegun;
 }
 
-/** The terms of a log's entries: one element for each change of the term. */
+/** The terms of a log's entries, stored as one element per change of term. */
 class TermRuns {
   #runs: { readonly from: Index; readonly term: Term }[] = [];
   lastIndex: Index = 0;
 
-  /** A later entry replaces all from its index on. */
+  /** Adds an entry, which replaces all entries from its index on. */
   add({ index, term }: { readonly index: Index; readonly term: Term }): void {
     while ((this.#runs.at(-1)?.from ?? -1) >= index) this.#runs.pop();
     if (this.#runs.at(-1)?.term !== term) this.#runs.push({ from: index, term });

@@ -12,9 +12,9 @@ import { computeClusterId, memberId } from "./member-id.ts";
 import { readableMembers } from "../safeguards/readable-members.ts";
 import { sameStrings, type SameUrls } from "./same-urls.ts";
 
-/** How long one peer may take to say whether it knows us. */
+/** The timeout for asking one peer whether it already knows this member. */
 const PEER_TIMEOUT_MS = 1000;
-/** How long a running cluster's member may take to list its members. */
+/** The timeout for requests to the members of a running cluster. */
 const JOIN_TIMEOUT_MS = 10_000;
 
 /** One member of `--initial-cluster`. */
@@ -27,38 +27,42 @@ export interface InitialCluster {
   readonly selfName: string;
   readonly token: string;
   readonly members: readonly InitialMember[];
-  /** Who this member has to be if it joins a running cluster; undefined: whoever the cluster has at its peer URLs. */
+  /**
+   * The identity that this member must have if it joins a running cluster. If undefined, it becomes the member that the
+   * cluster lists at its peer URLs.
+   */
   readonly joinsAs?: MemberIdentity | undefined;
 }
 
-/** A member, and the cluster that it is one of. */
+/** The IDs of a member and of its cluster. */
 export interface MemberIdentity {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
 }
 
-/** Who a fresh member is, and what its log begins with. */
+/** A new member's identity and the initial contents of its log. */
 export interface BootstrapState extends MemberIdentity {
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
-  /** The members as known before any entry is applied: whom to talk to first. */
+  /** The members that are known before any entry is applied. They are the first peers to contact. */
   readonly peers: readonly RemoteMember[];
 }
 
-/** A start that must not happen; its message says why. */
+/** An error that prevents a member from starting. Its message gives the reason. */
 export class BootstrapError extends ExplainedError {
   override readonly name = "BootstrapError";
 }
 
-/** A start as the wrong member, or in the wrong cluster: trying again does not help. */
+/** An attempt to start as the wrong member or in the wrong cluster. A retry does not help. */
 export class WrongMemberError extends BootstrapError {}
 
-/** Listens for members that miss this one, and resolves with their peer URLs. */
+/** Waits for running members to dial this one, and resolves with their peer URLs. */
 export type FindEarlyPeers = () => Promise<readonly string[]>;
 
 /**
- * The identity of a member of a new cluster, once no peer says that it was born before. The flags of a lone founder name
- * nobody to ask: members that joined it later are known by their calls.
+ * Returns the initial state of a member of a new cluster, after checking that no peer knows it from an earlier
+ * bootstrap. The flags of a sole initial member list no peers to query, so it waits for members that joined later to
+ * dial it.
  */
 export async function bootstrapNew(
   cluster: InitialCluster,
@@ -73,7 +77,10 @@ export async function bootstrapNew(
   return identity;
 }
 
-/** What each member of a new cluster finds out by itself: its id, the cluster's, and the same first entries. */
+/**
+ * Computes the member ID, the cluster ID and the first log entries. Every member of a new cluster derives the same
+ * cluster ID and entries on its own.
+ */
 export function newClusterIdentity(cluster: InitialCluster): BootstrapState {
   const members = withIds(cluster);
   const self = must(members.find((member) => member.name === cluster.selfName));
@@ -92,17 +99,17 @@ export function newClusterIdentity(cluster: InitialCluster): BootstrapState {
   };
 }
 
-/** Whom a member that joins a running cluster asks, and how it knows its URLs there. */
+/** The dependencies for joining a running cluster. */
 export interface JoinDependencies {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly compatibility?: Compatibility | undefined;
-  /** Asked where the texts of URLs differ; without it they are different. */
+  /** Compares URLs that are spelled differently. Without it, such URLs count as different. */
   readonly sameUrls?: SameUrls | undefined;
 }
 
-/** The identity of a member that was added to a running cluster. */
+/** Returns the initial state of a member that was added to a running cluster. */
 export async function bootstrapExisting(
   cluster: InitialCluster,
   dependencies: JoinDependencies,
@@ -126,8 +133,8 @@ export async function bootstrapExisting(
 }
 
 /**
- * The member that whoever added it has told us to be: a learner that has never run, at our peer URLs. Both sides have these
- * from whoever added it, so they are the same letter for letter, and no name is asked for.
+ * Finds the expected member, which must be a learner that has never run, at this member's peer URLs. The cluster and
+ * this member got the URLs from the same source, so they are compared as strings, without DNS lookups.
  */
 function findExpectedLearner(
   remote: RemoteMembers,
@@ -166,7 +173,10 @@ function findExpectedLearner(
   return self;
 }
 
-/** The member that the running cluster has at our peer URLs, if the flags name the same members as it does. */
+/**
+ * Finds the member that the running cluster lists at this member's peer URLs. Throws unless the flags list the same
+ * members as the cluster.
+ */
 async function findMemberByFlags(
   remote: RemoteMembers,
   { members: configured, selfName }: InitialCluster,
@@ -198,7 +208,7 @@ async function findMemberByFlags(
   return self;
 }
 
-/** The named members with the URLs that the cluster has for them, where it writes them otherwise. */
+/** Returns the configured members, with their URLs replaced by the cluster's where it spells them differently. */
 async function withClusterUrls(
   configured: readonly InitialMember[],
   clusterMembers: readonly RemoteMember[],
@@ -220,7 +230,10 @@ async function withClusterUrls(
   return members;
 }
 
-/** A learner may have the URLs of the voter that it replaces: whoever starts there now is the learner. */
+/**
+ * Omits each voter that shares its URLs with a learner. That learner replaces the voter, so a process that starts at
+ * those URLs is the learner.
+ */
 function withoutReplacedVoters(members: readonly RemoteMember[]): readonly RemoteMember[] {
   return members.filter(
     (member) =>
@@ -240,7 +253,10 @@ function withIds(cluster: InitialCluster): readonly RemoteMember[] {
     .toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** A member that the others have seen alive once must not begin again with an empty disk. */
+/**
+ * Throws if a peer knows that this member has run before or was removed. Such a member must not bootstrap again on an
+ * empty disk.
+ */
 async function rejectSecondBootstrap(
   { selfId, clusterId }: MemberIdentity,
   peers: readonly (readonly string[])[],
@@ -251,7 +267,7 @@ async function rejectSecondBootstrap(
     if (result.status === "rejected") continue;
     const { members } = result.value;
     const listedSelf = members.find((member) => member.id === selfId);
-    // A peer that knows somebody's client URLs has applied all founders.
+    // A peer that knows any member's client URLs has applied the entries that add all initial members.
     if (
       !listedSelf &&
       result.value.clusterId === clusterId &&
@@ -274,8 +290,8 @@ async function rejectSecondBootstrap(
 }
 
 /**
- * A voter that has run before may come back with an empty disk, as etcd's do, once nobody needs what it held: what was committed until
- * now is on a majority without it.
+ * Throws unless the cluster can do without this member's lost data. As in etcd, a voter that has run before may rejoin
+ * with an empty disk, but only once a majority without it holds everything committed so far.
  */
 async function checkSafeToRejoin(
   self: RemoteMember,
@@ -283,7 +299,7 @@ async function checkSafeToRejoin(
   dependencies: JoinDependencies,
 ): Promise<void> {
   const voters = members.filter((member) => !member.isLearner);
-  // The other one of two has everything that was ever acknowledged.
+  // With two voters, the other one has every write that was ever acknowledged.
   if (self.clientUrls.length === 0 || self.isLearner || voters.length <= 2) return;
   const others = voters.filter((member) => member.id !== self.id);
   const minCount = Math.floor(voters.length / 2) + 1;

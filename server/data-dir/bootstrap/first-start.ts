@@ -28,8 +28,10 @@ export const EMPTY_CONF_STATE = {
 };
 
 /**
- * Begins a member. The order is what later starts judge by (`data-verdict`): first the log, with its mark, then the store
- * gets its name, then the log's first entry is written. Only for a data dir in which nothing has ever been kept.
+ * Creates the WAL and the store of a new member. Call it only for a data directory that has never held data.
+ *
+ * Later starts rely on the order (`checkDataIdentity`). The WAL is created first, with its marker file. The store then
+ * gets its final name, and the first entry is written last.
  */
 export async function firstStart(options: RecoverOptions): Promise<RecoveredMember> {
   const { disk, folder, cluster, clusterState, calls, earlyPeers } = options;
@@ -62,7 +64,7 @@ export async function firstStart(options: RecoverOptions): Promise<RecoveredMemb
   };
 }
 
-/** An empty store that belongs to a log. It has its mark before it has its name. */
+/** Creates an empty store for a WAL. The marker file is written before the store gets its final name. */
 export async function makeStore(
   { disk, folder, openStore }: Pick<RecoverOptions, "disk" | "folder" | "openStore">,
   path: string,
@@ -77,7 +79,10 @@ export async function makeStore(
   return openStore(path);
 }
 
-/** Stores that were never used: they lose their names first, so that a crash leaves none that is there in part. */
+/**
+ * Removes stores that were never used. They are moved away first, so that a crash cannot leave a partial store under a
+ * valid name.
+ */
 async function discardStores(disk: Disk, folder: DataFolder): Promise<void> {
   for (const name of await disk.list(folder.member)) {
     if (!name.startsWith("store-")) continue;
@@ -104,8 +109,9 @@ async function makeWal(
 }
 
 /**
- * The log that an earlier first start has left, if it is the same member's. It goes on to be used, so that there is no
- * moment without a log: a member that is known to have one would count as lost. Another one, which is as empty, is removed.
+ * Reuses the empty WAL of an interrupted first start if it belongs to the same member. This avoids a moment without a
+ * WAL, in which a member that is known to have one would count as lost. Any other WAL here is also empty, and is
+ * removed.
  */
 async function reuseEmptyWal(
   { disk, folder, walSegmentBytes: segmentBytes }: RecoverOptions,

@@ -1,13 +1,16 @@
 import { createHash } from "node:crypto";
 import type { ClusterId, NodeId } from "../../base/ids.ts";
 
-/** A member's id from where it listens: etcd's rule, so that every member of a new cluster finds the same. */
+/**
+ * Derives a member's ID from its peer URLs. It uses etcd's algorithm, so that all members of a new cluster compute the
+ * same IDs.
+ */
 export function memberId(peerUrls: readonly string[], token: string, unixSeconds?: number): NodeId {
   const text = peerUrls.toSorted().join("") + token + (unixSeconds === undefined ? "" : String(unixSeconds));
   return firstEightBytes(createHash("sha1").update(text).digest());
 }
 
-/** A cluster's id from the ids of its first members. */
+/** Derives a cluster's ID from the IDs of its initial members. */
 export function computeClusterId(members: readonly NodeId[]): ClusterId {
   const bytes = Buffer.alloc(8 * members.length);
   members.toSorted(byValue).forEach((id, position) => bytes.writeBigUInt64BE(id, 8 * position));

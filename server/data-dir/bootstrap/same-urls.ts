@@ -2,28 +2,28 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { pause } from "../../ports/pause.ts";
 
-/** How long names are asked for, over all comparisons of one start (etcd's VerifyBootstrap). */
+/** The total time for DNS lookups, across all comparisons of one start (etcd's VerifyBootstrap). */
 const RESOLVE_TIMEOUT_MS = 30_000;
 const RETRY_EVERY_MS = 1000;
 
-/** Whether two lists of URLs lead to the same places. */
+/** Checks whether two lists of URLs refer to the same endpoints. */
 export type SameUrls = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
 
 export interface ResolverDependencies {
-  /** One address of a host; an address leads to itself. */
+  /** Resolves a host to one address. An IP address resolves to itself. */
   readonly resolveHost: (host: string) => Promise<string>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Whether two lists hold the same URLs, letter for letter. */
+/** Checks whether two lists hold exactly the same strings, in any order. */
 export function sameStrings(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.toSorted().join(" ") === b.toSorted().join(" ");
 }
 
 /**
- * Compares URLs as etcd does (netutil.URLStringsEqual): where their texts differ, the hosts' addresses decide. A name that
- * has no address yet is asked for again; one that has none in the end is like no other.
+ * Compares URLs as etcd does (netutil.URLStringsEqual). If the strings differ, the resolved addresses of the hosts
+ * decide. A failed lookup is retried. A name that never resolves matches only itself.
  */
 export function sameUrlsByAddress(resolver: ResolverDependencies): SameUrls {
   let deadlineMs: number | undefined;
@@ -37,7 +37,7 @@ export function sameUrlsByAddress(resolver: ResolverDependencies): SameUrls {
   return async (a, b) => {
     if (sameStrings(a, b)) return true;
     const [left, right] = [a.map(splitUrl), b.map(splitUrl)];
-    // No address can make up for another port.
+    // Skip the lookups if the URLs differ in more than their hosts, for example in a port.
     if (!sameStrings(left.map(withoutHost), right.map(withoutHost))) return false;
     const resolveAll = (urls: readonly UrlParts[]): Promise<readonly string[]> =>
       Promise.all(urls.map(async (url) => `${withoutHost(url)} ${url.host && (await resolveCached(url.host))}`));
@@ -46,7 +46,7 @@ export function sameUrlsByAddress(resolver: ResolverDependencies): SameUrls {
 }
 
 interface UrlParts {
-  /** Empty: there is none to ask for. */
+  /** Empty if the URL has no host to resolve. */
   readonly host: string;
   readonly scheme: string;
   readonly rest: string;
@@ -63,7 +63,7 @@ function withoutHost({ scheme, rest }: UrlParts): string {
   return `${scheme}${rest}`;
 }
 
-/** The address of a host, or its name if it has none until then. */
+/** Returns the address of a host, or its name if it does not resolve before the deadline. */
 async function resolveWithDeadline(deadlineMs: number, host: string, resolver: ResolverDependencies): Promise<string> {
   if (host === "localhost") return "127.0.0.1";
   const { clock, logger } = resolver;

@@ -2,28 +2,35 @@ import { hexId } from "../../base/ids.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { parseHexId, permitFromJson, permitJson, type Permit } from "./permit.ts";
 
-/** What we write; a higher number means that a newer release wrote it. */
+/** The format version that this release writes. A higher one means that a newer release wrote the file. */
 const FORMAT_VERSION = 1;
 
-/** A permit was taken, and nobody has heard of the member yet: a new permit may take its place. */
+/** A permit was accepted, but no peer has had contact with the member yet. A new permit may replace it. */
 export interface GrantedOwner {
   readonly state: "granted";
   readonly permit: Permit;
-  /** The member that ran in this volume until its log was lost: the volume takes part as another one, or not at all. */
+  /**
+   * The member that ran on this volume until its WAL was lost. The volume may be used again only by a different member.
+   */
   readonly before?: MemberIdentity | undefined;
 }
 
-/** The member's log is on disk and others may have heard of it: it goes on without a permit, or is lost. */
+/**
+ * The member's WAL is on disk, and peers may have had contact with it. The member restarts without a permit, or counts
+ * as lost if the WAL is gone.
+ */
 export interface StartedOwner {
   readonly state: "started";
   readonly permit: Permit;
   readonly member: MemberIdentity;
 }
 
-/** Whose a volume is, beside the member's data: who may use them, and whether they have ever counted. */
+/**
+ * The contents of `owner.json`. It records which pod may use a volume's data, and whether the member has ever started.
+ */
 export type OwnerFile = GrantedOwner | StartedOwner;
 
-/** The text of the file: JSON, for people too. */
+/** Serializes an owner file as indented JSON. */
 export function formatOwnerFile(owner: OwnerFile): string {
   const { state, permit } = owner;
   const memberFields =
@@ -31,7 +38,7 @@ export function formatOwnerFile(owner: OwnerFile): string {
   return `${JSON.stringify({ format: FORMAT_VERSION, state, ...memberFields, permit: permitJson(permit) }, undefined, 2)}\n`;
 }
 
-/** The inverse; throws a SyntaxError that says what is wrong with the file. */
+/** Parses an owner file. Throws a SyntaxError that describes the problem if it is invalid. */
 export function parseOwnerFile(text: string): OwnerFile {
   const file = requireObject(JSON.parse(text), "it");
   const { format, state } = file;

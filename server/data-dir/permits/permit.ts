@@ -2,28 +2,32 @@ import { hexId, type ClusterId, type NodeId } from "../../base/ids.ts";
 import type { InitialMember } from "../bootstrap/bootstrap.ts";
 
 /**
- * What a permit allows: to found a cluster, to join one as a learner that was added, to found one from restored data, to go
- * on as the member that another EtcdCluster of that name has left.
+ * The action that a permit allows:
+ *
+ * - New: bootstrap an empty cluster.
+ * - Join: join a cluster as a learner that has been added to it.
+ * - Restore: bootstrap a cluster from restored data.
+ * - Adopt: continue as the member that an earlier EtcdCluster of the same name left behind.
  */
 export type PermitMode = "New" | "Join" | "Restore" | "Adopt";
 
 /**
- * The operator's leave to start a member on a volume that holds none yet, for one pod and one time.
- * Its JSON is what the operator signs and what the volume's owner file keeps.
+ * The operator's single-use permission for one pod to start a member on a volume that does not hold one yet. The
+ * operator signs its JSON, and the volume's owner file stores it.
  */
 export type Permit = BasePermit<"New"> | BasePermit<"Restore"> | JoinPermit | AdoptPermit;
 
-/** A permit that says which member of which cluster this is to be. */
+/** A permit to join a given cluster under a given member ID. */
 export interface JoinPermit extends BasePermit<"Join"> {
   readonly memberId: NodeId;
   readonly etcdClusterId: ClusterId;
 }
 
-/** A permit that makes the volume and its member those of this EtcdCluster. */
+/** A permit that transfers the volume and its member to this EtcdCluster. */
 export interface AdoptPermit extends BasePermit<"Adopt"> {
   readonly memberId: NodeId;
   readonly etcdClusterId: ClusterId;
-  /** The EtcdCluster that the volume has belonged to until now. */
+  /** The UID of the EtcdCluster that has owned the volume until now. */
   readonly formerClusterUid: string;
 }
 
@@ -34,17 +38,17 @@ interface BasePermit<Mode extends PermitMode> {
   readonly podUid: string;
   readonly initialCluster: readonly InitialMember[];
   readonly token: string;
-  /** RFC 3339; tells two permits apart that say the same. */
+  /** An RFC 3339 timestamp. It also distinguishes permits that are otherwise identical. */
   readonly issuedAt: string;
 }
 
-/** A permit as it travels: both fields in base64, the signature over the bytes of the payload. */
+/** A permit with the signature over its payload. On the wire, both fields are base64-encoded. */
 export interface SignedPermit {
   readonly payload: Uint8Array;
   readonly signature: Uint8Array;
 }
 
-/** Reads the envelope; throws a SyntaxError that says what is wrong with it. */
+/** Parses the signed envelope. Throws a SyntaxError that describes the problem if it is invalid. */
 export function parseSignedPermit(text: string): SignedPermit {
   const envelope = requireObject(parseJson(text, "the body"), "the body");
   return {
@@ -53,12 +57,12 @@ export function parseSignedPermit(text: string): SignedPermit {
   };
 }
 
-/** Reads the payload; throws a SyntaxError that says what is wrong with it. */
+/** Parses the payload. Throws a SyntaxError that describes the problem if it is invalid. */
 export function parsePermit(text: string): Permit {
   return permitFromJson(parseJson(text, "the permit"));
 }
 
-/** The permit that a JSON value holds; throws a SyntaxError that says what is wrong with it. */
+/** Converts a JSON value to a permit. Throws a SyntaxError that describes the problem if it is invalid. */
 export function permitFromJson(value: unknown): Permit {
   const permit = requireObject(value, "the permit");
   const common = {
@@ -94,7 +98,7 @@ export function permitFromJson(value: unknown): Permit {
   }
 }
 
-/** The inverse of `permitFrom`, fields in a fixed order. */
+/** Converts a permit to a JSON value, with the fields in a fixed order. */
 export function permitJson(permit: Permit): Readonly<Record<string, unknown>> {
   const { clusterUid, podName, podUid, mode, initialCluster, token, issuedAt } = permit;
   return {
@@ -110,12 +114,15 @@ export function permitJson(permit: Permit): Readonly<Record<string, unknown>> {
   };
 }
 
-/** Whether two permits are one and the same. */
+/** Checks whether two permits are identical. */
 export function isSamePermit(a: Permit, b: Permit): boolean {
   return JSON.stringify(permitJson(a)) === JSON.stringify(permitJson(b));
 }
 
-/** A 64-bit id in a field of a JSON object: lower-case hex without 0x, as everywhere outside gRPC. */
+/**
+ * Parses a 64-bit ID in a field of a JSON object. IDs are lower-case hexadecimal without 0x, as everywhere outside
+ * gRPC.
+ */
 export function parseHexId(fields: Readonly<Record<string, unknown>>, field: string): bigint {
   const text = fields[field];
   if (typeof text === "string" && /^[0-9a-f]{1,16}$/.test(text) && !/^0+$/.test(text)) return BigInt(`0x${text}`);

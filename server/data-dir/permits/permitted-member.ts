@@ -2,7 +2,10 @@ import { newClusterIdentity, type MemberIdentity } from "../bootstrap/bootstrap.
 import type { OwnerFile } from "./owner-file.ts";
 import type { Permit } from "./permit.ts";
 
-/** Which member of which cluster a permit makes of the pod; it follows from the permit alone, so that nothing else can come of it. */
+/**
+ * Returns the member and cluster IDs that a permit assigns to the pod. They depend only on the permit, so it cannot
+ * start any other member.
+ */
 export function permittedMember(permit: Permit): MemberIdentity {
   if (permit.mode === "Join" || permit.mode === "Adopt")
     return { selfId: permit.memberId, clusterId: permit.etcdClusterId };
@@ -11,12 +14,12 @@ export function permittedMember(permit: Permit): MemberIdentity {
   return { selfId, clusterId };
 }
 
-/** Whether two are one and the same member. */
+/** Checks whether two identities have the same member ID and cluster ID. */
 export function isSameMember(a: MemberIdentity, b: MemberIdentity): boolean {
   return a.selfId === b.selfId && a.clusterId === b.clusterId;
 }
 
-/** The member that an owner file speaks of. */
+/** Returns the member that an owner file refers to. */
 export function ownerMember(owner: OwnerFile): MemberIdentity {
   return owner.state === "started" ? owner.member : permittedMember(owner.permit);
 }

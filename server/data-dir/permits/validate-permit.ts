@@ -13,20 +13,20 @@ import {
 } from "./volume-verdict.ts";
 
 /**
- * How far a permit's time may be from the pod's when it is offered. An empty volume cannot know that a permit was used
- * on it before; with this, one that somebody has kept does not start it again later.
+ * The largest allowed difference between a permit's issue time and the pod's clock. An empty volume has no record of
+ * permits that were used on it, so this limit keeps a saved permit from being replayed later.
  */
 const MAX_CLOCK_DIFFERENCE_MS = 15 * 60 * 1000;
 
 /** The pod that a permit is offered to. */
 export interface PermitRecipient extends Pod {
-  /** Where its peers reach it: what its entry in the permit's initial cluster has to say. */
+  /** The pod's peer URL, which its entry in the permit's initial cluster must match. */
   readonly peerUrl: string;
 }
 
 /**
- * Why a permit, whose signature is right, does not start this pod on what its volume holds; undefined: it does. The
- * permit, the pod, the owner file and the data all have to agree.
+ * Checks that a permit agrees with the pod, the owner file and the data on the volume. The signature must already be
+ * verified. Returns the reason for rejecting the permit, or undefined if it may start the pod's member.
  */
 export function validatePermit(
   permit: Permit,
@@ -128,7 +128,10 @@ function alreadyStartedMessage(permit: Permit, owner: StartedOwner): string {
     : `the volume holds ${member}, which needs no permit`;
 }
 
-/** Somebody ran here: only a member with a new id, joining that one's cluster, may take the volume. */
+/**
+ * Validates a permit for a volume whose member has lost its WAL. Only a member with a new ID that joins the same
+ * cluster may use the volume.
+ */
 function validateReplacement(permit: Permit, previousMember: MemberIdentity): string | undefined {
   const member = `${describeMember(previousMember)} ran here and its WAL is lost`;
   if (permit.mode !== "Join") {

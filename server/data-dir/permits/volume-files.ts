@@ -8,11 +8,11 @@ import { newDataFolder } from "../restore/replacement.ts";
 import { parseRestoredMarker, type RestoredMarker } from "../restore/restored-marker.ts";
 import type { VolumeContents, VolumeFile } from "./volume-verdict.ts";
 
-/** The two files of a volume beside the member's folder. */
+/** The two metadata files that a volume holds beside the member folder. */
 const OWNER_FILE = "owner.json";
 const RESTORED_FILE = "restored.json";
 
-/** Looks at a volume; changes nothing. */
+/** Reads the state of a volume without changing it. */
 export async function readVolume(disk: Disk, folder: DataFolder): Promise<VolumeContents> {
   const prepared = await readPrepared(disk, folder);
   return {
@@ -23,21 +23,21 @@ export async function readVolume(disk: Disk, folder: DataFolder): Promise<Volume
   };
 }
 
-/** What a restore in place has made beside the data; undefined as long as it is not complete. */
+/** Returns the marker of the data that an in-place restore has prepared, or undefined unless that data is complete. */
 async function readPrepared(disk: Disk, { root }: DataFolder): Promise<RestoredMarker | undefined> {
   const fresh = dataFolder(newDataFolder(root), undefined);
   const marker = await readFile(disk, join(fresh.root, RESTORED_FILE), parseRestoredMarker);
   return marker.kind === "present" && (await detectData(disk, fresh)) === "whole" ? marker.content : undefined;
 }
 
-/** Puts the owner file in place as a whole: after a crash it is the old one or the new one, and the new one stays. */
+/** Replaces the owner file atomically and durably. After a crash, it has either its old or its new contents. */
 export async function writeOwnerFile(disk: Disk, folder: DataFolder, owner: OwnerFile): Promise<void> {
   await writeDurableFile(disk, join(folder.root, OWNER_FILE), formatOwnerFile(owner));
 }
 
 /**
- * Removes what a start that nobody has heard of has left, or a restore that is not wanted any more. For volumes whose
- * owner file says "granted" only.
+ * Removes the data of a first start that never reached a peer, or of an abandoned restore. Call it only if the owner
+ * file's state is "granted".
  */
 export async function discardData(disk: Disk, folder: DataFolder): Promise<void> {
   await disk.remove(join(folder.root, RESTORED_FILE));

@@ -2,43 +2,43 @@ import { hexId } from "../../base/ids.ts";
 import type { GrantedOwner, OwnerFile, StartedOwner } from "./owner-file.ts";
 import type { RestoredMarker } from "../restore/restored-marker.ts";
 
-/** The pod that has the volume now. */
+/** The pod that currently mounts the volume. */
 export interface Pod {
   readonly clusterUid: string;
   readonly podName: string;
   readonly podUid: string;
 }
 
-/** A small file in a volume: there, absent, or damaged. */
+/** The result of reading a metadata file on a volume. */
 export type VolumeFile<T> =
   | { readonly kind: "absent" }
   | { readonly kind: "present"; readonly content: T }
   | { readonly kind: "unreadable"; readonly reason: string };
 
-/** What lies in a volume, at a glance. */
+/** A summary of a volume's contents. */
 export interface VolumeContents {
   readonly owner: VolumeFile<OwnerFile>;
   readonly restored: VolumeFile<RestoredMarker>;
-  /** "whole" has a log; "partial" has something, but no log. */
+  /** "whole" means that there is a WAL. "partial" means that there is member data, but no WAL. */
   readonly data: "none" | "partial" | "whole";
-  /** What a restore in place has made beside all that, and has yet to take its place. */
+  /** The marker of data that an in-place restore has prepared, and that has not yet replaced the existing data. */
   readonly prepared?: RestoredMarker;
 }
 
-/** A volume in a word, for the operator. */
+/** The state of a volume, as reported to the operator. */
 export type VolumeState = "Empty" | "Granted" | "Owned" | "Lost" | "Foreign";
 
-/** What may be done with a volume. */
+/** The action that a pod takes on its volume. */
 export type VolumeVerdict =
-  /** The member in it goes on. */
+  /** The existing member resumes. */
   | { readonly kind: "serve"; readonly owner: StartedOwner }
-  /** A first start that nobody has heard of is begun again. */
+  /** A first start that never reached a peer is repeated. */
   | { readonly kind: "begin"; readonly owner: GrantedOwner }
   | { readonly kind: "wait"; readonly volume: Exclude<VolumeState, "Owned">; readonly message: string };
 
 /**
- * Decides what becomes of a volume when a pod finds it. Whatever is not certain waits for the operator: a member that
- * waits costs availability, one that starts twice or under an old id costs data.
+ * Decides what a pod does with its volume. In any uncertain case, it waits for the operator. Waiting costs
+ * availability, but starting twice or under an old ID costs data.
  */
 export function decideVolumeAction(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { owner, data } = contents;
@@ -67,20 +67,24 @@ export function decideVolumeAction(pod: Pod, contents: VolumeContents): VolumeVe
   }
 }
 
-/** Whether a restore has filled the volume, for this pod's cluster. */
+/** Checks whether a restore has filled the volume for this pod's cluster. */
 export function isRestored(pod: Pod, { restored, data }: VolumeContents): boolean {
   return restored.kind === "present" && restored.content.clusterUid === pod.clusterUid && data === "whole";
 }
 
-/** Whether a restore in place has made data for this pod's cluster, which has none in the volume yet. */
+/**
+ * Checks whether an in-place restore has prepared data for this pod's cluster, and that cluster does not own the volume
+ * yet.
+ */
 export function hasPreparedRestore(pod: Pod, { owner, prepared }: VolumeContents): boolean {
   const isOwnedByCluster = owner.kind === "present" && owner.content.permit.clusterUid === pod.clusterUid;
   return prepared?.clusterUid === pod.clusterUid && !isOwnedByCluster;
 }
 
 /**
- * What an Adopt permit makes this EtcdCluster's: the volume of the same pod of another one, if a member ran there, or was to
- * join. Its member goes on, or is replaced, as if it had always been here.
+ * Returns the owner file if an Adopt permit can transfer the volume to this EtcdCluster. The volume must belong to the
+ * pod of the same name in another EtcdCluster, and a member must have run on it or been about to join. After the
+ * adoption, that member resumes or is replaced like any other.
  */
 export function adoptableOwner(pod: Pod, contents: VolumeContents): OwnerFile | undefined {
   const { owner } = contents;

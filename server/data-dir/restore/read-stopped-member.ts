@@ -20,10 +20,10 @@ import { checkLogPositions } from "../safeguards/data-verdict.ts";
 import { loadStore } from "../store/load-store.ts";
 import { readStoreIdentity } from "../safeguards/identity-marker.ts";
 
-/** Read and written at a time. */
+/** The bytes that are read or written at a time. */
 const SLICE_BYTES = 256 * 1024;
 
-/** None of it changes which keys an entry writes. */
+/** Placeholder settings. None of them affects which keys an entry writes. */
 const MACHINE_OPTIONS = {
   memberId: 0n,
   quotaBytes: 0,
@@ -41,20 +41,22 @@ export interface StoppedMemberOptions {
   readonly scratch: string;
 }
 
-/** All that a member which does not run has taken in. */
+/** All data that a stopped member has received. */
 export interface StoppedMemberData {
-  /** Undefined for a store that an early release made. */
+  /** The member that owns the store. Undefined if the store has no readable marker file, as with an early release. */
   readonly owner: { readonly selfId: NodeId; readonly clusterId: ClusterId } | undefined;
-  /** Why the log's last writes may be missing. */
+  /** The reason why the last writes in the WAL may be missing, if there is one. */
   readonly logTrouble: string | undefined;
-  /** As a bbolt database, in pieces that are valid until the next is asked for. */
+  /** Yields the data as a bbolt database. Each chunk is valid only until the next one is requested. */
   readonly database: () => AsyncGenerator<Uint8Array>;
   readonly close: () => Promise<void>;
 }
 
 /**
- * Reads a data dir without writing to it; undefined if it holds no store. A copy of the store takes the rest of the log, also what is
- * not known to be committed: the leader may have acknowledged that. Where the log cannot be read, the store counts alone.
+ * Reads a data directory without writing to it. Returns undefined if it holds no store.
+ *
+ * The rest of the WAL is applied to a copy of the store. That includes entries that are not known to be committed,
+ * because the leader may have acknowledged them. If the WAL cannot be read, only the store is used.
  */
 export async function readStoppedMember(options: StoppedMemberOptions): Promise<StoppedMemberData | undefined> {
   const { disk, folder, scratch } = options;
@@ -102,7 +104,10 @@ interface LoadedStore {
   readonly state: RecoveredState;
 }
 
-/** Says why it did not come to the end, if so. An entry may be the very thing that the member crashes on. */
+/**
+ * Applies the remaining entries of the WAL, and returns the reason if it had to stop early. One of them may be the
+ * entry that crashes the member.
+ */
 async function applyLog(options: StoppedMemberOptions, loaded: LoadedStore): Promise<string | undefined> {
   const { store, machine, state } = loaded;
   const flush = async (): Promise<void> => {
@@ -132,7 +137,10 @@ async function entriesAfter({ disk, folder }: StoppedMemberOptions, state: Recov
   return collector.finish(folder.wal).entries.filter(({ index }) => index > state.index);
 }
 
-/** A change of members counts as an empty entry: whoever restores the database names the members anew. */
+/**
+ * Applies one entry. A membership change is treated as an empty entry, because a restore of the database replaces the
+ * members.
+ */
 async function applyEntry({ store, machine }: LoadedStore, entry: Entry): Promise<undefined> {
   const { type, data } = entry;
   const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;

@@ -4,14 +4,19 @@ import type { DataFolder } from "../data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
 /**
- * A restore in place makes the new data beside those that are there, in a folder of their own. They take their place in one
- * go, when a permit says so, and never before; the former ones lie aside until the new ones serve.
+ * The folders of an in-place restore. The new data is built in `fresh`, beside the existing data. It replaces that data
+ * as a whole, and only when a permit allows it. The old data stays in `former` until the new data is in service.
  */
 export const REPLACEMENT = { former: "former", fresh: "restoring.new" } as const;
 
-/** There from the first change on: whoever finds it goes on, and never back. */
+/**
+ * The journal is written before the first change. A process that finds it completes the replacement, and never rolls it
+ * back.
+ */
 const JOURNAL_FILE = "replacing.json";
-/** What is not the member's: our own names, the process's lock, and what file systems make. */
+/**
+ * Entries that are not member data: the replacement's own files, the process lock, and what the file system creates.
+ */
 const NOT_MOVED = new Set<string>([
   ...Object.values(REPLACEMENT),
   JOURNAL_FILE,
@@ -20,30 +25,34 @@ const NOT_MOVED = new Set<string>([
   "lost+found",
 ]);
 
-/** How far it is. `Former`: the old data go aside, or go if they are not worth it. `Fresh`: the new ones take their place. */
+/**
+ * The progress of a replacement. In the phase `Former`, the old data is moved aside, or deleted if `keepsFormer` is
+ * false. In the phase `Fresh`, the new data is moved into place.
+ */
 interface Journal {
   readonly phase: "Former" | "Fresh";
   readonly keepsFormer: boolean;
 }
 
-/** Where a restore makes new data for a volume that has others. */
+/** Returns the folder in which an in-place restore builds the new data. */
 export function newDataFolder(root: string): string {
   return join(root, REPLACEMENT.fresh);
 }
 
-/** Puts the new data in the place of those that are there. After a crash anywhere, `finishReplacement` goes on. */
+/** Replaces the existing data with the new data. After a crash at any point, `finishReplacement` completes the work. */
 export async function replaceData(
   disk: Disk,
   folder: DataFolder,
   { keepsFormer }: Pick<Journal, "keepsFormer">,
 ): Promise<void> {
-  // A member that serves removes what lies aside: as long as there is anything, what came after it has not served.
+  // A member removes the former data once it serves. If that data still exists, the current data has never served and
+  // need not be kept.
   const hasFormerData = await disk.exists(join(folder.root, REPLACEMENT.former));
   await writeJournal(disk, folder, { phase: "Former", keepsFormer: keepsFormer && !hasFormerData });
   await finishReplacement(disk, folder);
 }
 
-/** Goes on with a replacement that was begun, if one was; whether that is so. */
+/** Completes a replacement that has been started. Returns whether there was one. */
 export async function finishReplacement(disk: Disk, folder: DataFolder): Promise<boolean> {
   const journal = await readJournal(disk, folder);
   if (!journal) return false;
@@ -59,7 +68,7 @@ export async function finishReplacement(disk: Disk, folder: DataFolder): Promise
   return true;
 }
 
-/** Removes what is not needed any more once a member serves. Whether there was anything. */
+/** Removes the leftover folders of a replacement, once a member serves. Returns whether there were any. */
 export async function discardReplaced(disk: Disk, folder: DataFolder): Promise<boolean> {
   let found = false;
   for (const name of Object.values(REPLACEMENT)) {

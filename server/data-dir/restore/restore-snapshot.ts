@@ -24,23 +24,27 @@ import { downgradeVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "../wal-survey.ts";
 
 /**
- * Makes the data dir of a new cluster's member out of a snapshot. Keys, leases, users and alarms stay; the members
- * are those of the new cluster, whose log begins after the snapshot. All is built under names of its own beside
- * the final ones, and is checked to load; the rename of the member's folder is the last step. No member begins beside
- * an unfinished one: it would found an empty cluster where data are expected.
+ * Creates the data directory of a new cluster's member from a snapshot. Keys, leases, users and alarms are kept. The
+ * members are those of the new cluster, whose log begins after the snapshot.
+ *
+ * Everything is built under temporary names and checked by loading it. Renaming the member folder is the last step. A
+ * member refuses to start beside an unfinished restore, because it would bootstrap an empty cluster where data is
+ * expected.
  */
 
-/** Rows of a store that are read in one go. */
+/** The bytes of rows that are read from a store at a time. */
 const READ_BYTES = 1024 * 1024;
 
-/** What a member's data dir is made for. */
+/** The destination of a restore, and the cluster that it creates. */
 export interface RestoreTarget {
   readonly disk: Disk;
   readonly openStore: (folder: string) => Promise<Store>;
   readonly folder: DataFolder;
   readonly hasOwnWalFolder: boolean;
   readonly cluster: InitialCluster;
-  /** 0: none. Otherwise all revisions up to the new one count as compacted. */
+  /**
+   * The amount to add to the revision, or 0 for none. If it is set, all revisions up to the new one count as compacted.
+   */
   readonly bumpRevision: number;
   readonly random: Random;
 }
@@ -50,20 +54,20 @@ export interface RestoreOptions extends RestoreTarget {
   readonly skipHashCheck: boolean;
 }
 
-/** What it is made of. */
+/** The data that a restore reads. */
 interface RestoreSource {
   readonly path: string;
-  /** Rejects if it is not whole. */
+  /** Rejects if the source is incomplete or damaged. */
   readonly check: () => Promise<void>;
   readonly rows: () => AsyncIterable<readonly SnapshotRow[]>;
 }
 
-/** Why a snapshot is not restored, in etcdutl's words; nothing has been written. */
+/** The reason why a snapshot was not restored, with etcdutl's message. Nothing has been written. */
 export class RestoreError extends Error {
   override readonly name = "RestoreError";
 }
 
-/** Restores a snapshot file; after a failure everything is as it was before. */
+/** Restores a snapshot file. A failure leaves everything as it was. */
 export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   const database = await options.disk.open(options.file, "read");
   try {
@@ -77,7 +81,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   }
 }
 
-/** Restores what a stopped member's store holds, in the same way: LevelDB has checksums of its own. */
+/** Restores from a stopped member's store. It needs no hash check, because LevelDB has its own checksums. */
 export async function restoreStore(options: RestoreTarget, store: Store, path: string): Promise<void> {
   await restore(options, { path, check: async () => {}, rows: () => readStore(store) });
 }
@@ -109,11 +113,11 @@ async function* readStore(store: Store): AsyncGenerator<readonly SnapshotRow[]> 
   }
 }
 
-/** Refuses places that hold something already; what an interrupted restore has left does not count. */
+/** Throws if the destination already holds data. Leftovers of an interrupted restore are ignored. */
 export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasOwnWalFolder: boolean): Promise<void> {
   if (await disk.exists(folder.root)) {
     const names = await disk.list(folder.root).catch(() => ["unreadable"]);
-    // A start that was refused leaves its lock.
+    // A refused start leaves its lock behind.
     const isLeftover = (name: string): boolean =>
       name === "lock" || name.startsWith(basename(restoringFolder(folder.root)));
     if (!names.every(isLeftover)) {
@@ -125,7 +129,7 @@ export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasOwnW
   }
 }
 
-/** The file is whole by its own hash, as far as that is wanted, and has the buckets that it needs. */
+/** Verifies the file's hash, unless that check is skipped, and checks that the file has the meta bucket. */
 async function checkFile(database: DiskFile, skipHashCheck: boolean): Promise<void> {
   if (!skipHashCheck) {
     if (!hasTrailer(await database.size())) {
@@ -220,7 +224,10 @@ function initialPosition(identity: BootstrapState): {
   return { index: identity.entries.length, term: identity.hardState.term, confState: initialConfState(identity) };
 }
 
-/** What a member does at its start must not fail then: a file whose hash was not checked may hold anything. */
+/**
+ * Loads the store as a starting member would, so that a failure shows now. A file whose hash was not checked may
+ * contain anything.
+ */
 async function verifyStoreLoads(store: Store, identity: BootstrapState, file: string): Promise<void> {
   try {
     const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
@@ -232,7 +239,10 @@ async function verifyStoreLoads(store: Store, identity: BootstrapState, file: st
   }
 }
 
-/** The log begins with the members; the marker says that all of it, and what came before, is in the store. */
+/**
+ * Creates the WAL with the entries that add the members. A snapshot marker records that the store holds everything up
+ * to those entries.
+ */
 async function makeWal(disk: Disk, folder: string, identity: BootstrapState): Promise<void> {
   const { entries, hardState } = identity;
   const wal = await Wal.create(disk, folder, { metadata: encodeWalMetadata(identity) });
@@ -255,7 +265,10 @@ function initialConfState({ peers }: BootstrapState): ConfState {
   return { voters: peers.map(({ id }) => id), learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 }
 
-/** An empty row makes the revision the last one; a compaction to it, done at the start, makes all before it unreadable. */
+/**
+ * Returns the rows that bump the revision. An empty record makes `revision` the latest one. A scheduled compaction,
+ * which runs at startup, makes all earlier revisions unreadable.
+ */
 function bumpRows(revision: number): readonly StoreOperation[] {
   const row = encodeRevision(revision, 0, false);
   return [
@@ -264,7 +277,7 @@ function bumpRows(revision: number): readonly StoreOperation[] {
   ];
 }
 
-/** A folder that is there now, and the highest one that had to be made for it. */
+/** A folder that exists, and the topmost folder that had to be created for it, if any. */
 interface NewFolder {
   readonly path: string;
   readonly topmost: string | undefined;
@@ -277,7 +290,7 @@ async function makeFolder(disk: Disk, path: string): Promise<NewFolder> {
   return { path, topmost };
 }
 
-/** Makes the names of the folders that were made durable. */
+/** Syncs the directory entries of the folders that were created. */
 async function syncUpwards(disk: Disk, { path, topmost }: NewFolder): Promise<void> {
   if (topmost === undefined) return;
   for (let current = path; ; current = dirname(current)) {

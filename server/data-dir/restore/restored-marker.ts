@@ -1,13 +1,15 @@
 /**
- * What a restore leaves in the volume beside the data that it made, so that they are told from data that somebody forgot:
- * for which cluster, and out of which backup.
+ * The marker file that a restore leaves beside its data, to distinguish that data from leftovers. It names the cluster
+ * and the backup.
  */
 export interface RestoredMarker {
   readonly clusterUid: string;
   readonly backup: string;
 }
 
-/** Reads the file; throws a SyntaxError that says what is wrong with it. Further fields are allowed. */
+/**
+ * Parses the marker file. Throws a SyntaxError that describes the problem if it is invalid. Unknown fields are ignored.
+ */
 export function parseRestoredMarker(text: string): RestoredMarker {
   const value: unknown = JSON.parse(text);
   const { clusterUid, backup } = (value ?? {}) as Readonly<Record<string, unknown>>;

@@ -4,7 +4,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { CLUSTER, META } from "../../backend/buckets.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
-/** Of releases after 3.6, those whose rows mean the same; only their version is another. */
+/** The etcd versions after 3.6 whose rows have the same meaning. Only the version number differs. */
 const COMPATIBLE_VERSIONS: ReadonlySet<string> = new Set(["3.7.0"]);
 
 const VERSION_ROWS = [
@@ -12,7 +12,10 @@ const VERSION_ROWS = [
   { bucket: "cluster", key: CLUSTER.clusterVersion },
 ] as const;
 
-/** A row of a snapshot as every member can start on it: data of 3.7 become data of 3.6, which members of 3.7 raise again. */
+/**
+ * Rewrites a snapshot's version rows from 3.7 to 3.6, so that every member can start from it. Members in 3.7 mode raise
+ * the version again. Other rows are returned unchanged.
+ */
 export function downgradeVersionRow(row: SnapshotRow): SnapshotRow {
   const isVersion = VERSION_ROWS.some(({ bucket, key }) => row.bucket === bucket && equalBytes(row.key, key));
   if (!isVersion || !COMPATIBLE_VERSIONS.has(Buffer.from(row.value).toString())) return row;

@@ -3,24 +3,25 @@ import { META } from "../../backend/buckets.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
 /**
- * What a member's log begins after. The first entries of every new cluster with the same members are the same, so raft cannot
- * tell a member that began with other data: all would go on, and nobody notice. Members tell each other their origin instead.
+ * Identifies the data that a member's log began with. All new clusters with the same members have the same first
+ * entries, so Raft cannot detect a member that began with different data, and the cluster would diverge unnoticed.
+ * Members therefore compare their origins.
  */
 export type DataOrigin = string;
 
-/** The origin of members that found a cluster without data. */
+/** The origin of members that bootstrap an empty cluster. */
 export const EMPTY_ORIGIN: DataOrigin = "empty";
 
-/** Rows that say where a member was when the snapshot was taken: they are replaced. */
+/** The rows that hold a member's log position at the time of the snapshot. A restore replaces them. */
 const POSITION_ROWS: ReadonlySet<string> = new Set(
   [META.consistentIndex, META.term, META.confState].map((name) => Buffer.from(name).toString()),
 );
 
-/** Works out the origin of members that are restored from the rows that pass through. */
+/** Computes the origin of a restored member by hashing the rows of the snapshot as they are imported. */
 export class OriginHasher {
   readonly #hash = createHash("sha256");
 
-  /** `bumpRevision`: what is added to the revision of the rows. */
+  /** `bumpRevision` is the amount that the restore adds to the revision. */
   constructor(bumpRevision: number) {
     this.#hash.update(`${String(bumpRevision)}\n`);
   }
@@ -36,13 +37,16 @@ export class OriginHasher {
     }
   }
 
-  /** Once all have passed. */
+  /** Returns the origin. Call it after all rows have been hashed. */
   origin(): DataOrigin {
     return this.#hash.digest("hex").slice(0, 32);
   }
 }
 
-/** Who the members are is no part of a cluster's data: a restored one has its own. */
+/**
+ * Checks whether a bucket holds membership. That is not part of a cluster's data, because a restored cluster has its
+ * own members.
+ */
 export function isMembershipBucket(bucket: string): boolean {
   return bucket === "members" || bucket === "members_removed";
 }

@@ -4,24 +4,24 @@ import { separateWalFolder, type LogIdentity, type StoreIdentity } from "./ident
 import { isSameMember } from "../permits/permitted-member.ts";
 import type { WalMarker, WalSurvey } from "../wal-survey.ts";
 
-/** A log as it was found; without a mark an earlier release made it. */
+/** A WAL that was found on disk. If it has no marker file, an earlier release created it. */
 export interface FoundLog {
   readonly identity: LogIdentity | undefined;
   readonly contents: WalSurvey;
 }
 
-/** The newest store as it was found; without a mark an earlier release made it. */
+/** The newest store that was found on disk. If it has no marker file, an earlier release created it. */
 export interface FoundStore {
   readonly folder: string;
   readonly identity: StoreIdentity | undefined;
-  /** What its name says: the index of the snapshot that it came as, or 0. */
+  /** The index in the folder's name: that of the snapshot that the store came from, or 0. */
   readonly indexInName: Index;
 }
 
-/** What lies where a member is to start. */
+/** The WAL and the store that a member finds at startup. */
 export interface DataSurvey {
   readonly root: string;
-  /** A member of ours has begun to use the data dir. */
+  /** Whether a Kvorum member has initialized the data directory. */
   readonly isPrepared: boolean;
   readonly walFolder: string;
   readonly log: FoundLog | undefined;
@@ -30,25 +30,27 @@ export interface DataSurvey {
   readonly logElsewhere: string | undefined;
 }
 
-/** What a start does with what it has found. */
+/** The decision of the startup check. */
 export type DataVerdict =
-  /** Nothing has ever been kept here: a member begins. */
+  /** No data has ever been stored here, so a new member bootstraps. */
   | { readonly kind: "begin" }
-  /** Log and store are one member's: it goes on, if their positions fit, too. */
+  /** The WAL and the store belong to one member. It resumes if their positions also match. */
   | { readonly kind: "resume"; readonly log: FoundLog; readonly store: FoundStore | undefined }
   | Refusal;
 
-/** The start ends, and everything stays as it is. */
+/** The member must exit without changing anything. */
 export interface Refusal {
   readonly kind: "refuse";
-  /** What was found, and what to do. */
+  /** The finding and its remedy. */
   readonly reason: string;
 }
 
 /**
- * Decides from log and store whether they are one member's. docs/server/data-directory.md lists the cases under "Startup checks".
- * `judgePositions` compares their positions. A first start makes the log, then the store, then writes the first entry: so a
- * store without its log has lost it, and a log that holds nothing proves that the store beside it was never used.
+ * Decides whether the WAL and the store belong to one member. docs/server/data-directory.md lists the cases under
+ * "Startup checks". `checkLogPositions` compares their positions.
+ *
+ * A first start creates the WAL, then the store, and then writes the first entry. A store without a WAL has therefore
+ * lost it, and an empty WAL proves that its store was never used.
  */
 export function checkDataIdentity(survey: DataSurvey): DataVerdict {
   const { log, store, walFolder } = survey;
@@ -82,7 +84,7 @@ function refuseWithoutLog(survey: DataSurvey, { folder, identity }: FoundStore):
 
 function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): DataVerdict {
   const { hasBegun, markers } = log.contents;
-  // Etcd may be writing it just now.
+  // etcd may be writing this WAL right now.
   if (!log.identity && !isPrepared) {
     return refuse(
       `the WAL in ${walFolder} belongs to etcd or to a member with a different data directory. Set ` +
@@ -91,7 +93,7 @@ function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog)
     );
   }
   if (!hasBegun) return { kind: "begin" };
-  // Earlier releases did not sync the name of their first store: a log that is still whole fills another one.
+  // Earlier releases did not sync the directory entry of their first store. A complete WAL can rebuild it.
   if (!log.identity && markers.every(({ index }) => index === 0)) return { kind: "resume", log, store: undefined };
   return refuse(
     `the WAL in ${walFolder} belongs to ${describeMember(log.contents)}, but its store is missing: mount the ` +
@@ -110,15 +112,15 @@ function walLocationAdvice({ logElsewhere }: DataSurvey, identity: StoreIdentity
   );
 }
 
-/** How a store stands to the log that it belongs to. */
+/** The result of comparing a store's position with its WAL. */
 export type PositionVerdict =
-  /** The log goes on from the marker. */
+  /** The WAL continues from the snapshot marker. */
   | { readonly kind: "fits"; readonly marker: WalMarker }
-  /** The store came as a snapshot, and a crash came before the log knew of it. */
+  /** The store came from a snapshot, and the member crashed before it recorded that in the WAL. */
   | { readonly kind: "installed"; readonly marker: WalMarker }
   | Refusal;
 
-/** Decides whether a store that has applied up to a position goes with the log. */
+/** Decides whether a store that has applied up to the given position matches the WAL. */
 export function checkLogPositions(
   { contents }: FoundLog,
   store: FoundStore,
@@ -126,7 +128,8 @@ export function checkLogPositions(
 ): PositionVerdict {
   const { markers, firstIndex, lastIndex } = contents;
   const marker = markers.findLast((candidate) => candidate.index <= index && candidate.index >= firstIndex);
-  // Whatever a marker names was in the store before: one that is empty is another one.
+  // A snapshot marker is written only after the store holds its index, so an empty store cannot be the one that belongs
+  // to this WAL.
   if (!marker || (index === 0 && markers.some((later) => later.index > 0))) {
     return refuse(
       `the store ${store.folder} ends at entry ${String(index)}, before the start of its WAL, so it is an ` +

@@ -4,9 +4,9 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { writeDurableFile } from "../durable-file.ts";
 
 /**
- * Keeps etcd out of a Kvorum data dir. etcd can read our WAL but not our store, so it would create an empty database and serve that.
- * It opens `member/snap/db` before it opens the WAL, and exits if that path is a directory. A regular file would stop it too, but
- * backup scripts would copy that file and report success.
+ * Keeps etcd out of a Kvorum data directory. etcd can read Kvorum's WAL but not its store, so it would create an empty
+ * database and serve that. It opens `member/snap/db` before it opens the WAL, and exits if that path is a directory. A
+ * regular file would stop it too, but backup scripts would copy that file and report success.
  */
 
 const NOTE = `This is a Kvorum data dir. Its keys are in member/store-*, which etcd cannot read.
@@ -17,16 +17,16 @@ It is not a backup. To back up the data, or to move it to etcd, run
 `;
 
 interface SnapshotFolder {
-  /** `member/snap` of the data dir. */
+  /** The path of `member/snap` in the data directory. */
   readonly snapshots: string;
 }
 
-/** Where etcd keeps its bbolt database. */
+/** Returns the path of etcd's bbolt database. */
 export function etcdDatabasePath({ snapshots }: SnapshotFolder): string {
   return join(snapshots, "db");
 }
 
-/** Whether etcd has created its database in the data dir. */
+/** Checks whether etcd has created its database in the data directory. */
 export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
   const path = etcdDatabasePath(folder);
   if (!(await disk.exists(path))) return false;
@@ -49,7 +49,7 @@ export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promi
     await disk.syncFolder(folder.snapshots);
     await writeDurableFile(disk, note, NOTE);
   } catch (error) {
-    // An older data dir must still open on a full disk. The next start tries again.
+    // An older data directory must still open on a full disk. The next start tries again.
     if (!(error instanceof DiskError && error.isFull)) throw error;
   }
 }

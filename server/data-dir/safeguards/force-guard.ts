@@ -7,11 +7,11 @@ import { writeDurableFile } from "../durable-file.ts";
 import { readableMembers } from "./readable-members.ts";
 import type { RecoverOptions } from "../recovered.ts";
 
-/** In `DATADIR/member` while the last start had --force-new-cluster. */
+/** A marker file in `DATADIR/member` that exists if the last start had --force-new-cluster. */
 const FORCED_MARKER_FILE = "forced";
-/** How long a member may take to show that it runs. */
+/** How long to wait for another member to show that it is running. */
 const RESPONSE_TIMEOUT_MS = 2000;
-/** How long the members that run have to elect a leader: this one may have been theirs until a moment ago. */
+/** How long the running members get to elect a leader. This member may have been their leader until just now. */
 const ELECTION_WAIT_MS = 5000;
 
 type ForceGuardDependencies = Pick<
@@ -28,8 +28,9 @@ interface ForcePlan {
 }
 
 /**
- * Rejects with a BootstrapError where --force-new-cluster would begin a second history under one cluster id: the flag was left in
- * place after it had done its work, or the other members still have a quorum. Also where a member that runs has newer data.
+ * Rejects with a BootstrapError if --force-new-cluster would create a diverged history under the same cluster ID. That
+ * is the case if the flag was left in place after an earlier start, or if the other members still have a quorum. It
+ * also rejects if a running member has newer data.
  */
 export async function checkForceNewCluster(
   { clusterId, others, lastKeptEntry }: ForcePlan,
@@ -62,7 +63,7 @@ export async function checkForceNewCluster(
         'snapshot restore DATA-DIR --data-dir NEW"',
     );
   }
-  // A former leader's log may be longer, and end in entries that its successor has replaced.
+  // Compare terms too, because a former leader's log may be longer but end in entries that its successor has replaced.
   const ahead = running.find(
     ({ applied = 0, appliedTerm = 0 }) => applied > lastKeptEntry.index || appliedTerm > lastKeptEntry.term,
   );
@@ -74,7 +75,7 @@ export async function checkForceNewCluster(
   );
 }
 
-/** Members that have joined since these data were written are known by their calls. */
+/** Finds members that joined after this data was written, by waiting for them to dial this member. */
 async function findUnknownPeers(
   known: readonly PeerAddress[],
   { earlyPeers }: ForceGuardDependencies,
@@ -89,7 +90,7 @@ function describePeer({ id, peerUrls }: PeerAddress): string {
   return `${id === NO_NODE ? "the member" : `member ${hexId(id)}`} at ${peerUrls.join(",")}`;
 }
 
-/** Records for the next start whether this one had the flag. */
+/** Records for the next start whether this one had --force-new-cluster. */
 export async function recordForceNewCluster({
   disk,
   folder,

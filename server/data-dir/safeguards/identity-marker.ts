@@ -8,37 +8,40 @@ import type { DataOrigin } from "./data-origin.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import { parseHexId } from "../permits/permit.ts";
 
-/** Lies beside the segments of a log and in the folder of a store. etcd's tools and LevelDB pass over it. */
+/** The marker file that ties a store to its WAL. Both folders have one. etcd's tools and LevelDB ignore it. */
 const MARKER_FILE = "kvorum.json";
-/** What we write; a higher number means that a newer release wrote it. */
+/** The format version that this release writes. A higher one means that a newer release wrote the file. */
 const FORMAT_VERSION = 1;
 
 /**
- * Tells logs apart. Member and cluster do not suffice: both follow from names and URLs, so a cluster that is founded
- * again has the same ones.
+ * Identifies a log. The member and cluster IDs are not enough: they are derived from names and URLs, so a cluster that
+ * is bootstrapped again has the same ones.
  */
 export interface LogIdentity extends MemberIdentity {
-  /** Random, from the log's first start. */
+  /** A random ID from the log's first start. The file calls it `log`. */
   readonly logId: bigint;
-  /** What the log begins after; undefined for a member that joined, and for one that an earlier release began. */
+  /**
+   * The data that the log began with. Undefined if the member joined a running cluster, or if an earlier release
+   * created the log.
+   */
   readonly origin?: DataOrigin | undefined;
 }
 
-/** Which log a store belongs to. */
+/** Identifies the log that a store belongs to. */
 export interface StoreIdentity extends LogIdentity {
-  /** What the store had applied when it was made: a snapshot's index, or 0. */
+  /** The store's applied index when it was created: the index of a snapshot, or 0. */
   readonly bornAt: Index;
-  /** Where the log was when the member last started, to say it when it is missing. */
+  /** The location of the WAL at the member's last start. The error for a missing WAL names it. */
   readonly walFolder: string;
 }
 
-/** Where the log last was, if that was outside of a data dir: by --wal-dir. */
+/** Returns the WAL's last location if --wal-dir had put it outside a data directory. */
 export function separateWalFolder(identity: StoreIdentity | undefined): string | undefined {
   if (!identity) return undefined;
   return basename(dirname(identity.walFolder)) === "member" ? undefined : identity.walFolder;
 }
 
-/** The mark of a log that begins now. */
+/** Creates the identity of a new log. */
 export function newLogIdentity(
   { selfId, clusterId }: MemberIdentity,
   random: Random,
@@ -48,23 +51,23 @@ export function newLogIdentity(
   return { selfId, clusterId, logId: (BigInt(high) << 32n) | BigInt(low) | 1n, origin };
 }
 
-/** Durable once it resolves. */
+/** Writes the marker file of a WAL. It is durable once the promise resolves. */
 export async function writeLogIdentity(disk: Disk, folder: string, identity: LogIdentity): Promise<void> {
   await writeDurableFile(disk, join(folder, MARKER_FILE), formatMarkerFile(identity, {}));
 }
 
-/** Durable once it resolves. */
+/** Writes the marker file of a store. It is durable once the promise resolves. */
 export async function writeStoreIdentity(disk: Disk, folder: string, identity: StoreIdentity): Promise<void> {
   const { bornAt, walFolder } = identity;
   await writeDurableFile(disk, join(folder, MARKER_FILE), formatMarkerFile(identity, { bornAt, walFolder }));
 }
 
-/** Undefined if a release that knew no marks made the log. */
+/** Reads the marker file of a WAL. Returns undefined if there is none, as with a WAL from an earlier release. */
 export async function readLogIdentity(disk: Disk, folder: string): Promise<LogIdentity | undefined> {
   return readMarkerFile(disk, folder, parseLogIdentity);
 }
 
-/** Undefined if a release that knew no marks made the store. */
+/** Reads the marker file of a store. Returns undefined if there is none, as with a store from an earlier release. */
 export async function readStoreIdentity(disk: Disk, folder: string): Promise<StoreIdentity | undefined> {
   return readMarkerFile(disk, folder, (fields) => {
     const { bornAt, walFolder } = fields;
@@ -88,7 +91,7 @@ async function readMarkerFile<T>(disk: Disk, folder: string, parse: (fields: Fie
   }
 }
 
-/** Log and store are then compared by their positions, as an earlier release's. */
+/** Without marker files, the WAL and the store are matched by their positions, like those of an earlier release. */
 const REPAIR_ADVICE =
   `if you are sure that the WAL and the store belong together, remove ${MARKER_FILE} from both, and the ` +
   "next start re-creates it";

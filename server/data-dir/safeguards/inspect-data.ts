@@ -21,14 +21,20 @@ import {
 import { readLogIdentity, readStoreIdentity, separateWalFolder } from "./identity-marker.ts";
 import { hasLogBegun, surveyWal } from "../wal-survey.ts";
 
-/** What becomes of a data dir; a DataFolderError if what is in it does not fit together. Changes nothing. */
+/**
+ * Decides whether a member bootstraps or resumes from a data directory. Throws a DataFolderError if the WAL and the
+ * store do not belong together. It changes nothing.
+ */
 export async function inspectData(disk: Disk, folder: DataFolder): Promise<Exclude<DataVerdict, { kind: "refuse" }>> {
   const verdict = checkDataIdentity(await surveyData(disk, folder));
   if (verdict.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${verdict.reason}`);
   return verdict;
 }
 
-/** Throws if the data dir or the log is another program's or a newer release's. Call it before anything is created there, even a lock. */
+/**
+ * Throws if the data directory or the WAL belongs to another program or to a newer release. Call it before anything is
+ * created there, even a lock.
+ */
 export async function rejectForeignData(disk: Disk, folder: DataFolder): Promise<void> {
   await checkDataFolder(disk, folder);
   if (await isPrepared(disk, folder)) return;
@@ -39,8 +45,8 @@ export async function rejectForeignData(disk: Disk, folder: DataFolder): Promise
 }
 
 /**
- * Whether the log says who the members are, so that nobody needs to be asked. A first start that ended soon has left a log that
- * does not. Throws like `inspectData` where a log may only be missing.
+ * Checks whether the WAL provides the membership, so that it need not be looked up elsewhere. The WAL of an interrupted
+ * first start does not. If there is no WAL, it throws like `inspectData` when one should exist.
  */
 export async function hasStoredMembership(disk: Disk, folder: DataFolder): Promise<boolean> {
   if (!(await walExists(disk, folder.wal))) {
@@ -51,7 +57,7 @@ export async function hasStoredMembership(disk: Disk, folder: DataFolder): Promi
   try {
     return await hasLogBegun(disk, folder.wal);
   } catch (error) {
-    // Where there is damage there was something, and the start says what to do about it.
+    // A damaged WAL was in use before. The startup reports the damage and the remedy.
     if (error instanceof WalError) return true;
     throw error;
   }
@@ -86,8 +92,9 @@ async function findStore(disk: Disk, folder: DataFolder): Promise<FoundStore | u
 }
 
 /**
- * Looks for a store's log where it was last and where it is without --wal-dir; one without a mark may be an earlier release's.
- * The log in another data dir is that one's: this one is a copy of it, and must not write there.
+ * Searches for a store's WAL at its last known location and at the default location. A WAL without a marker file may
+ * come from an earlier release. A WAL inside another data directory is skipped: this directory is then a copy of that
+ * one, and must not write there.
  */
 async function findLogElsewhere(disk: Disk, folder: DataFolder, { identity }: FoundStore): Promise<string | undefined> {
   for (const path of [separateWalFolder(identity) ?? "", join(folder.member, "wal")]) {

@@ -5,21 +5,25 @@ import type { Disk } from "../../ports/disk.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
-/** `{"MEMBER": "LOG", …, "first": {"MEMBER": "LOG", …}, "applied": {"MEMBER": INDEX, …}}` */
+/** The file has the form `{"MEMBER": "LOG", …, "first": {"MEMBER": "LOG", …}, "applied": {"MEMBER": INDEX, …}}`. */
 const FILE = "peers.json";
 
 interface KnownLog {
   readonly log: string;
-  /** The one that it founded the cluster with, if this member has seen that. */
+  /** The ID of the log with which the peer bootstrapped the cluster, if this member has seen it. */
   readonly first: string | undefined;
-  /** Of the member: a new disk does not take back what was acknowledged. */
+  /**
+   * The peer's applied index. It is kept when the log ID changes, because a new disk does not undo earlier
+   * acknowledgements.
+   */
   applied: Index;
 }
 
 /**
- * Which log each of the other members has, as a random number that it got at its first start, and how far it had applied it. A member
- * that comes back with another log has lost its disk, and one with a shorter log runs on an older copy: either has forgotten what it
- * acknowledged. What is learned is on disk a little later.
+ * Records each peer's log ID and applied index. The log ID is a random number from the log's first start.
+ *
+ * A member that returns with another log ID has lost its disk, and one with a shorter log runs on an older copy. Both
+ * have forgotten writes that they acknowledged. Updates are written to disk asynchronously.
  */
 export class KnownLogs {
   readonly #disk: Disk;
@@ -36,7 +40,7 @@ export class KnownLogs {
     this.#logger = logger;
   }
 
-  /** A file that cannot be read counts as none: the members are learned again. */
+  /** Loads the file. If it cannot be parsed, it is treated as empty, and the peers are recorded again. */
   static async read(disk: Disk, memberFolder: string, logger: Logger): Promise<KnownLogs> {
     const path = join(memberFolder, FILE);
     const known = new KnownLogs(disk, path, logger);
@@ -82,7 +86,7 @@ export class KnownLogs {
     this.#save();
   }
 
-  /** One write at a time, and at most one that waits. */
+  /** Schedules a write. One write runs at a time, and at most one more is queued. */
   #save(): void {
     if (this.#willWrite) return;
     this.#willWrite = true;

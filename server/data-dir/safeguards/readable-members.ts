@@ -2,12 +2,13 @@ import type { Clock } from "../../ports/clock.ts";
 import type { PeerAddress, PeerCalls } from "../../ports/network.ts";
 import { pause } from "../../ports/pause.ts";
 
-/** The members may be about to elect a leader. */
+/** The delay between attempts. The members may be about to elect a leader. */
 const RETRY_MS = 500;
 
 /**
- * The members that answer a linearizable read: they have a quorum, and everything that was committed so far. They are asked again
- * until `wanted` of them answer or the time is up. /downgrade/enabled does such a read, on etcd's members too.
+ * Returns the members that can serve a linearizable read, which proves that they have a quorum and every entry
+ * committed so far. It retries until `minCount` of them respond or the timeout passes. It calls /downgrade/enabled,
+ * which does such a read on etcd members too.
  */
 export async function readableMembers(
   members: readonly PeerAddress[],

@@ -8,14 +8,14 @@ import type { Logger } from "../../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 
 const REMOVED_FILE = "removed.json";
-/** Beside the mark, which a person may delete. */
+/** A separate file, because an administrator may delete the removal marker. */
 const REFUTED_FILE = "refuted.json";
-/** A cluster that has led this member for so long has it as a member. */
+/** A member that has had the same leader for this long is considered part of the cluster. */
 const STABLE_LEADER_MS = 60_000;
 
 export interface RemovalMarkerOptions {
   readonly disk: Disk;
-  /** `DATADIR/member`: a restore, or an empty data dir, begins without the mark. */
+  /** The path of `DATADIR/member`. A restored or emptied data directory therefore starts without the marker. */
   readonly memberFolder: string;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -32,11 +32,11 @@ export class RemovalMarker {
   readonly #path: string;
   #pastRemoval: PastRemoval | undefined;
   #refuted: readonly NodeId[];
-  /** There is a mark because of what was said to this process. */
+  /** Whether the marker file exists because of unconfirmed reports to this process. */
   #hasUnconfirmedReports = false;
   #removalWrite: Promise<void> | undefined;
   #stableLeaderTimer: Timer | undefined;
-  /** One change of the files after the other. */
+  /** Serializes the updates of the files. */
   #pendingUpdates: Promise<void> = Promise.resolve();
 
   private constructor(
@@ -55,17 +55,17 @@ export class RemovalMarker {
     return new RemovalMarker(options, reporters, (await readIds(options, REFUTED_FILE)) ?? []);
   }
 
-  /** What the last process has left; undefined: no mark, or one that counts no more. */
+  /** The report that the previous process left. Undefined if there was no marker file, or if it has been cleared. */
   get pastRemoval(): PastRemoval | undefined {
     return this.#pastRemoval;
   }
 
-  /** Who has said it although the cluster worked with this member. */
+  /** The peers that reported a removal although the cluster kept working with this member. */
   get refuted(): readonly NodeId[] {
     return this.#refuted;
   }
 
-  /** Both ways on for whoever knows that the others are wrong, or gone. */
+  /** The two remedies for an administrator who knows that the reporting peers are wrong or permanently lost. */
   get advice(): string {
     return (
       "if the cluster that continued without this member is permanently lost, or was created by mistake with " +
@@ -75,20 +75,23 @@ export class RemovalMarker {
     );
   }
 
-  /** The member ends, whoever else says so meanwhile. Durable once it resolves. */
+  /**
+   * Records that the member exits as removed. Later reports do not change the file. It is durable once the promise
+   * resolves.
+   */
   recordRemoval(reporters: readonly NodeId[]): Promise<void> {
     this.#stableLeaderTimer?.cancel();
     this.#removalWrite ??= this.#pendingUpdates.then(() => this.#write(REMOVED_FILE, reporters));
     return this.#removalWrite;
   }
 
-  /** Nobody has decided yet whether the member ends, or it was decided that it does not. */
+  /** Records reports that are still unconfirmed or have been refuted. */
   recordDispute({ unconfirmed, refuted }: RemovalDispute): void {
     if (this.#removalWrite) return;
     this.#enqueueUpdate(async () => {
       if (String(refuted) !== String(this.#refuted)) await this.#write(REFUTED_FILE, refuted);
       this.#refuted = refuted;
-      // The mark of an earlier process tells the same, and stays until a leader does.
+      // The marker file of an earlier process has the same meaning, and stays until there is a stable leader.
       if (this.#pastRemoval) return;
       if (unconfirmed.length > 0) await this.#write(REMOVED_FILE, unconfirmed);
       else if (this.#hasUnconfirmedReports) await this.#remove(REMOVED_FILE);
@@ -96,7 +99,9 @@ export class RemovalMarker {
     });
   }
 
-  /** There is another leader, or none. */
+  /**
+   * Called when the leader changes or is lost. Clears the marker of an earlier process once a leader has been stable.
+   */
   onLeader(leader: NodeId): void {
     this.#stableLeaderTimer?.cancel();
     if (!this.#pastRemoval || this.#removalWrite || leader === NO_NODE) return;
@@ -105,7 +110,9 @@ export class RemovalMarker {
     });
   }
 
-  /** The data dir is another member's now, or a person has decided. */
+  /**
+   * Clears the saved reports, because the data directory holds a new member or an administrator has overridden them.
+   */
   async clear(): Promise<void> {
     this.#enqueueUpdate(async () => {
       await this.#clearPastRemoval();
@@ -120,7 +127,10 @@ export class RemovalMarker {
     await this.#pendingUpdates;
   }
 
-  /** If it fails, the next start knows what this one did, and asks once more. */
+  /**
+   * Queues an update of the files. A failure is only logged: the next start then has the same information as this one
+   * had, and checks with its peers again.
+   */
   #enqueueUpdate(update: () => Promise<void>): void {
     this.#pendingUpdates = this.#pendingUpdates.then(update).catch((error: unknown) => {
       this.#options.logger.warn("failed to record the peers' reports of this member's removal", {
@@ -147,7 +157,10 @@ export class RemovalMarker {
   }
 }
 
-/** Undefined if there is no such file. In one that somebody has damaged is nobody. */
+/**
+ * Reads the peer IDs that a file lists under `claimants`. Returns undefined if the file does not exist, and an empty
+ * list if it is damaged.
+ */
 async function readIds(
   { disk, memberFolder }: RemovalMarkerOptions,
   file: string,

@@ -5,22 +5,22 @@ import { uint64Bytes } from "../../backend/uint64.ts";
 import type { SnapshotMetadata } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
-/** Bytes of rows written to the store in one batch. */
+/** The bytes of rows that are written to the store in one batch. */
 const BATCH_BYTES = 1024 * 1024;
 
-/** What becomes of a database's rows on their way into a store. */
+/** Hooks that filter and transform the rows of an import. */
 export interface ImportPlan {
-  /** Sees each row and says whether it is to be kept. */
+  /** Called for each row. Returns whether to keep it. */
   readonly visit: (row: SnapshotRow) => boolean;
-  /** What a row becomes; as it is if this is not given. */
+  /** Transforms a row. By default, rows are unchanged. */
   readonly change?: (row: SnapshotRow) => SnapshotRow;
-  /** Rows to be written after the last one, over those of the same keys. */
+  /** Returns rows to write after the last imported one. They overwrite rows with the same keys. */
   readonly finish: () => readonly StoreOperation[];
-  /** Runs the last write, which syncs all of them; to be timed. */
+  /** Wraps the last write, which syncs the whole import, so that the caller can time it. */
   readonly sync?: (write: () => Promise<void>) => Promise<void>;
 }
 
-/** Copies the rows of etcd's buckets into a fresh store; they are synced when it resolves. Memory is bounded. */
+/** Copies the rows of etcd's buckets into a new store, using bounded memory. The rows are synced when it resolves. */
 export async function importDatabase(
   chunks: AsyncIterable<readonly SnapshotRow[]>,
   store: Store,
@@ -50,7 +50,7 @@ export async function importDatabase(
   await (plan.sync?.(writeLastBatch) ?? writeLastBatch());
 }
 
-/** The rows of bucket meta that say where in the log a state belongs, and who votes there. */
+/** Returns the rows of the meta bucket that record a state's log position and Raft configuration. */
 export function positionRows({ index, term, confState }: SnapshotMetadata): readonly StoreOperation[] {
   return [
     { key: bucketKey("meta", META.consistentIndex), value: uint64Bytes(index) },

@@ -7,13 +7,13 @@ import { runToCompletion, type Slices } from "../../base/slices.ts";
 import { readAhead } from "./read-ahead.ts";
 import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
-/** Bytes of rows taken in one turn of the event loop while a store is loaded: as many as LevelDB reads at a time. */
+/** The bytes of rows that are loaded in one event-loop iteration. LevelDB reads the same amount at a time. */
 const LOAD_SLICE_BYTES = 256 * 1024;
 
 /**
- * Fills a fresh machine with a store's rows, in order: our own first, then etcd's buckets. Of the records those that the saved
- * index knows are left out. Throws an ExplainedError if the index does not fit in memory. A member that is already running
- * passes `run`, which does the last step in time slices.
+ * Loads a store's rows into a new state machine: first Kvorum's private rows, then etcd's buckets. Records that the
+ * saved index covers are skipped. Throws an ExplainedError if the index does not fit in memory. A member that is
+ * already running passes `run`, which does the last step in time slices.
  */
 export async function loadStore(
   store: Store,

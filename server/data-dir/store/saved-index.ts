@@ -5,28 +5,30 @@ import type { Revision } from "../../base/ids.ts";
 import { decodeRevision } from "../../backend/revision.ts";
 
 /**
- * The index of keys, saved in the store now and then: a start reads it in pages and then only the records that came after it,
- * instead of every record. A whole index goes into one of two places in turn, and pages with newer versions are added behind it.
- * Pages count once the head names them.
+ * The header of the key index that is periodically saved in the store. A start reads the saved pages and then only the
+ * later records, instead of every record.
+ *
+ * A full index is written to one of two slots (`place`) alternately, and pages with newer versions are appended to it.
+ * Pages are valid only once the header includes them.
  */
 export interface SavedIndexHead {
   readonly place: 0 | 1;
   readonly pages: number;
-  /** Pages that may lie in the other place. */
+  /** The number of pages that may exist in the other slot. */
   readonly otherPages: number;
-  /** Versions on all pages, those that compactions have dropped since among them. */
+  /** The number of versions on all pages, including those that compactions have since dropped. */
   readonly records: number;
-  /** It knows every version up to here, and none after it. */
+  /** The index covers every version up to this revision, and none after it. */
   readonly revision: Revision;
-  /** The last compaction that all pages have seen; -1: none. */
+  /** The last compaction that all pages reflect, or -1 if there is none. */
   readonly compactRevision: Revision;
 }
 
 const HEAD = ascii("savedIndex");
-/** After the names of all other rows of ours. */
+/** The first byte of page keys. It sorts after the names of all other private rows. */
 const PAGE_PREFIX = "~".charCodeAt(0);
 
-/** Our own rows without the pages. */
+/** The range of Kvorum's private rows, without the index pages. */
 export const PRIVATE_ROWS: StoreRange = {
   from: bucketKey(PRIVATE, Uint8Array.of()),
   to: bucketKey(PRIVATE, Uint8Array.of(PAGE_PREFIX)),
@@ -34,7 +36,8 @@ export const PRIVATE_ROWS: StoreRange = {
 
 export function pageKey(place: 0 | 1, page: number): Uint8Array {
   const key = new Uint8Array(6);
-  // Each format has its own places: a release that cannot read the head must not write over the pages that it names.
+  // Each format has its own slots, so that a release that cannot read the header does not overwrite the pages that it
+  // refers to.
   key.set([PAGE_PREFIX, 2 * (FORMAT - 1) + place]);
   new DataView(key.buffer).setUint32(2, page);
   return bucketKey(PRIVATE, key);
@@ -44,7 +47,7 @@ export function pageRange({ place, pages }: SavedIndexHead): StoreRange {
   return { from: pageKey(place, 0), to: pageKey(place, pages) };
 }
 
-/** Undefined if none was saved, or by a release that saved it in another way. */
+/** Reads the header. Returns undefined if no index was saved, or if it has another format. */
 export async function readSavedIndexHead(store: Store): Promise<SavedIndexHead | undefined> {
   const [row] = await store.getMany([bucketKey(PRIVATE, HEAD)]);
   return parseHead(row);
@@ -57,8 +60,9 @@ function parseHead(row: Uint8Array | undefined): SavedIndexHead | undefined {
 }
 
 /**
- * The one to begin with; undefined: all records have to be read. After a compaction beyond the index it is of no use: a key
- * may have been deleted between the two, and no record is left that says so.
+ * Returns the saved index to start from, or undefined if all records must be read. The index is unusable after a
+ * compaction beyond its revision, because a key may have been deleted in between, and no record of the deletion
+ * remains.
  */
 export async function usableSavedIndex(store: Store): Promise<SavedIndexHead | undefined> {
   const compactions = [META.scheduledCompactRevision, META.finishedCompactRevision];
@@ -73,7 +77,7 @@ export function headRow(head: SavedIndexHead): StoreOperation {
   return { key: bucketKey(PRIVATE, HEAD), value: ascii(JSON.stringify({ format: FORMAT, ...head })) };
 }
 
-/** A release that finds another one reads all records. */
+/** The format version of the saved index. A release that finds another version reads all records. */
 const FORMAT = 2;
 
 function ascii(text: string): Uint8Array {

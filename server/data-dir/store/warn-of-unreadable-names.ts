@@ -1,10 +1,10 @@
 import type { StateMachine } from "../../apply/state-machine.ts";
 import type { Logger } from "../../ports/logger.ts";
 
-/** The most users, and the most roles, that one line names. */
+/** The most users, and the most roles, that the warning lists. */
 const MAX_NAMES = 20;
 
-/** Says which users and roles of a store that has just been loaded have names that are not UTF-8, if any. */
+/** Logs a warning if a loaded store has user or role names that are not valid UTF-8. */
 export function warnOfUnreadableNames({ auth }: StateMachine, logger: Logger): void {
   const { users, roles } = auth.unreadableNames;
   const count = users.length + roles.length;
