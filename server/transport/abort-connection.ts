@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 
 /**
- * Ends a connection at once. A socket that is merely closed is emptied by the system for minutes: what the peer has not
- * taken would reach it later, when nobody wants it any more. A TLS socket cannot be reset through Node, so that it is closed.
+ * Aborts a connection with a TCP reset. After a normal close, the kernel keeps sending buffered data for minutes, so
+ * abandoned messages could still reach the peer. Node cannot reset a TLS socket, so such a socket is only closed.
  */
 export function abortConnection(socket: Socket): void {
   const isPlain = !("encrypted" in socket);

@@ -1,20 +1,22 @@
 import type { ServerResponse } from "node:http";
 
-/** Up to this size parts are copied together; larger ones are handed over as they are. */
+/** Up to this size, the parts are copied into one buffer. Larger chunks are written without copying. */
 const COPY_LIMIT_BYTES = 64 * 1024;
 const LINE_END = "\r\n";
 
-/** A piece of a body, of at least one byte. */
+/** A chunk of an HTTP body. It has at least one byte. */
 export interface Chunk {
   readonly parts: readonly Uint8Array[];
-  /** Of all parts. */
+  /** The total size of the parts. */
   readonly bytes: number;
 }
 
 /**
- * Goes on with the body of a response whose head has been sent; `onTaken` runs whenever the system has taken some of it. The chunk is
- * framed here (RFC 9112 7.1): the response would make four writes of it, and hold them until the next tick. So nobody else may write to
- * that body, or these would overtake it.
+ * Writes a chunk to a response whose headers have been sent. `onWritten` runs whenever the kernel has accepted some of
+ * it.
+ *
+ * The chunk is framed here (RFC 9112 7.1), because the response would split it into four writes and delay them until
+ * the next tick. No other code may write to this body, because these chunks would overtake its writes.
  */
 export function writeChunk(response: ServerResponse, { parts, bytes }: Chunk, onWritten: () => void): void {
   const { socket } = response;

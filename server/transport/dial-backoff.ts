@@ -1,30 +1,35 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
-/** From the begin of an attempt that fails to the next one: this at first, twice as long after each further failure. */
+/** The initial delay from the start of a failed attempt to the next attempt. It doubles after each further failure. */
 const FIRST_WAIT_MS = 100;
 const MAX_WAIT_MS = 1000;
-/** A closed port burdens nobody, and a process that opens it on an empty disk has to hear of its cluster soon (`main/listeners/early-peers`). */
+/**
+ * The limit if the port is closed. Dialing a closed port is cheap, and a process that opens it on an empty disk must be
+ * contacted by its cluster soon (`main/listeners/early-peers`).
+ */
 const MAX_REFUSED_WAIT_MS = 200;
 
 export interface DialBackoffOptions {
   readonly clock: Clock;
-  /** The peer has answered: it may be asked for anything. */
+  /** Called when the peer has responded, so that any request may be sent to it. */
   readonly onReachable: () => void;
-  /** It is still not there. */
+  /** Called when an attempt has failed and the peer is unreachable. */
   readonly onFailed: () => void;
 }
 
 /**
- * Who may open a connection to a peer. Everybody may while the peer is known to be there: a stream that was dialed is up,
- * or the last attempt was answered in whatever way. Otherwise the streams try one at a time, ever less often, and all else waits
- * for what they find: a peer that restarts would be met by a burst of connections from every channel of every member, and
- * what stands between (a proxy, a table of connections) by one burst after the other while it is away.
+ * Limits connection attempts to one peer. There is no limit while the peer is reachable, which means that a dialed
+ * stream is up or the last attempt got any response.
+ *
+ * Otherwise the streams dial one at a time with a growing delay, and all other traffic waits for their result. Without
+ * this, a restarting peer would get a burst of connections from every channel of every member. A proxy or a connection
+ * table in between would get repeated bursts for as long as the peer is down.
  */
 export class DialBackoff {
   readonly #options: DialBackoffOptions;
   readonly #waiting = new Set<() => void>();
   #isReachable = false;
-  /** Attempts that are neither answered nor failed. */
+  /** The number of attempts in progress. */
   #pendingDials = 0;
   #streams = 0;
   #lastDialMs = Number.NEGATIVE_INFINITY;
@@ -36,12 +41,15 @@ export class DialBackoff {
     this.#options = options;
   }
 
-  /** Whether the peer is known to be there. */
+  /** Whether the peer is known to be reachable. */
   get isReachable(): boolean {
     return this.#isReachable;
   }
 
-  /** Runs `dial` when its turn has come, maybe at once; `answered` or `failed` is to follow. The result takes it back. */
+  /**
+   * Runs `dial` as soon as an attempt is allowed, possibly immediately. The caller must then call `onResponse` or
+   * `onFailure`. Returns a function that removes `dial` from the queue.
+   */
   enqueue(dial: () => void): () => void {
     this.#waiting.add(dial);
     this.#startDials();
@@ -50,7 +58,7 @@ export class DialBackoff {
     };
   }
 
-  /** The peer answered an attempt. */
+  /** Records that the peer responded to an attempt. */
   onResponse(): void {
     this.#pendingDials--;
     this.#waitMs = 0;
@@ -62,7 +70,7 @@ export class DialBackoff {
     this.#startDials();
   }
 
-  /** An attempt ended without an answer; `isRefused`: nothing listens at the port. */
+  /** Records that an attempt got no response. `isRefused` means that the port is closed. */
   onFailure(isRefused = false): void {
     this.#pendingDials--;
     this.#isReachable = this.#streams > 0;
@@ -75,15 +83,15 @@ export class DialBackoff {
     this.#streams++;
   }
 
-  /** With the last stream goes what was known of the peer. */
+  /** Records a closed stream. After the last one, the peer is not known to be reachable. */
   onStreamClosed(): void {
     this.#streams--;
     if (this.#streams === 0) this.#isReachable = false;
   }
 
   /**
-   * The peer seems to be back, or somewhere else: the next attempt waits for nothing, not even for the one under way, which
-   * may have begun too early and hang until its timeout.
+   * Allows the next attempt immediately, because the peer seems to be back or has new URLs. It does not even wait for
+   * an attempt in progress, which may have started too early and may hang until its timeout.
    */
   retryNow(): void {
     this.#shouldSkipWait = !this.#isReachable;

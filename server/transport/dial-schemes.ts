@@ -1,26 +1,32 @@
 /**
- * Whether connections to peers are secured: as the scheme of each URL says, always, or where the peer takes it. The last one is
- * for clusters that go over to TLS, or back, while they serve: their URLs stay as they are.
+ * When connections to peers use TLS: according to each URL's scheme, always, or if the peer accepts it. The last mode
+ * is for clusters that switch to or from TLS while they serve, without changing their URLs.
  */
 export type PeerSecurity = "by-url-scheme" | "always" | "where-possible";
 
-/** Which of both a peer takes, of those that are called with TLS where possible. */
+/**
+ * Chooses between TLS and plaintext for each peer address. In the mode "where-possible", it remembers which one the
+ * peer accepts.
+ */
 export class DialSchemes {
   readonly #security: PeerSecurity;
-  /** Addresses where the last attempt with TLS led to nothing. */
+  /** The addresses at which the last TLS attempt failed. */
   readonly #plaintextAddresses = new Set<string>();
 
   constructor(security: PeerSecurity) {
     this.#security = security;
   }
 
-  /** Whether to call the peer at this address with TLS. */
+  /** Checks whether to use TLS for the peer at this address. */
   shouldUseTls(address: string, isTlsUrl: boolean): boolean {
     if (this.#security === "by-url-scheme") return isTlsUrl;
     return this.#security === "always" || !this.#plaintextAddresses.has(address);
   }
 
-  /** The peer is there and gave no answer; whether the other way is worth a try. */
+  /**
+   * Records that the peer accepted the connection but did not respond. Returns whether the other scheme is worth
+   * trying.
+   */
   onProtocolFailure(address: string, usedTls: boolean): boolean {
     if (this.#security !== "where-possible") return false;
     if (usedTls) this.#plaintextAddresses.add(address);
@@ -28,7 +34,7 @@ export class DialSchemes {
     return true;
   }
 
-  /** Nobody is there: whoever comes back may take TLS. */
+  /** Records that the peer is unreachable. TLS is tried first again, because the peer may accept it after a restart. */
   onUnreachable(address: string): void {
     this.#plaintextAddresses.delete(address);
   }

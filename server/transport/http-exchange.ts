@@ -1,16 +1,16 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
-/** A request and how it is answered: what the handlers of the peer port share. */
+/** A request and its response, as passed to the handlers of the peer port. */
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** Without the query. */
+  /** The request path, without the query. */
   readonly path: string;
 }
 
-/** Go's http.Error: plain text and one newline. */
+/** Sends an error like Go's http.Error: plain text with a trailing newline. */
 export function sendError({ request, response }: Exchange, status: number, text: string): void {
-  // What is left of the body is not worth reading.
+  // Close the connection instead of reading the rest of the body.
   if (!request.complete) response.setHeader("Connection", "close");
   response.writeHead(status, { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" });
   response.end(`${text}\n`);
@@ -22,7 +22,7 @@ export function sendBody({ response }: Exchange, contentType: string, body: stri
   response.end(bytes);
 }
 
-/** Whether the method is the allowed one; if not, the request is answered. */
+/** Checks that the request uses the given method. If not, it responds with status 405 and returns false. */
 export function requireMethod(exchange: Exchange, method: "GET" | "POST"): boolean {
   if (exchange.request.method === method) return true;
   exchange.response.setHeader("Allow", method);
@@ -30,7 +30,7 @@ export function requireMethod(exchange: Exchange, method: "GET" | "POST"): boole
   return false;
 }
 
-/** The whole body; undefined: it exceeds the limit. Rejects if it is cut short. */
+/** Reads the whole body. Returns undefined if it exceeds the limit, and rejects if it is truncated. */
 export async function readBody({ request }: Exchange, limitBytes: number): Promise<Buffer | undefined> {
   const chunks: Buffer[] = [];
   let length = 0;

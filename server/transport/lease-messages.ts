@@ -4,13 +4,13 @@ import type { LeaseTimeToLive } from "../ports/network.ts";
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from "../proto/gen/lease_pb.js";
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "../proto/gen/rpc_pb.js";
 
-/** The messages by which a member asks the leader about a lease (`/leases`). */
+/** Encodes and decodes the lease requests that a member forwards to the leader (`/leases`), and their responses. */
 
 export function encodeRenewRequest(id: LeaseId): Uint8Array {
   return toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: id }));
 }
 
-/** Throws on what is no such message. */
+/** Returns the ID of the lease to renew. Throws if the message is malformed. */
 export function decodeRenewRequest(bytes: Uint8Array): LeaseId {
   return fromBinary(LeaseKeepAliveRequestSchema, bytes).ID;
 }
@@ -20,7 +20,7 @@ export function encodeRenewResponse(id: LeaseId, ttlSeconds: number): Uint8Array
   return toBinary(LeaseKeepAliveResponseSchema, response);
 }
 
-/** Seconds that the lease has again. Throws on what is no such message. */
+/** Returns the renewed TTL in seconds. Throws if the message is malformed or is for another lease. */
 export function decodeRenewResponse(bytes: Uint8Array, id: LeaseId): number {
   const { ID, TTL } = fromBinary(LeaseKeepAliveResponseSchema, bytes);
   if (ID !== id) throw new Error("the response is for a different lease");
@@ -32,14 +32,14 @@ export function encodeTimeToLiveRequest(id: LeaseId, keys: boolean): Uint8Array 
   return toBinary(LeaseInternalRequestSchema, request);
 }
 
-/** Throws on what is no such message. */
+/** Decodes a TTL request. Throws if the message is malformed. */
 export function decodeTimeToLiveRequest(bytes: Uint8Array): { readonly id: LeaseId; readonly keys: boolean } {
   const { LeaseTimeToLiveRequest: request } = fromBinary(LeaseInternalRequestSchema, bytes);
   if (!request) throw new Error("the request names no lease");
   return { id: request.ID, keys: request.keys };
 }
 
-/** The header is there, but empty, as etcd writes it. */
+/** Encodes a TTL response. As in etcd, the header is present but empty. */
 export function encodeTimeToLiveResponse({ id, ttl, grantedTtl, keys }: LeaseTimeToLive): Uint8Array {
   const response = create(LeaseInternalResponseSchema, {
     LeaseTimeToLiveResponse: {
@@ -53,7 +53,7 @@ export function encodeTimeToLiveResponse({ id, ttl, grantedTtl, keys }: LeaseTim
   return toBinary(LeaseInternalResponseSchema, response);
 }
 
-/** Throws on what is no such message. */
+/** Decodes a TTL response. Throws if the message is malformed or is for another lease. */
 export function decodeTimeToLiveResponse(bytes: Uint8Array, id: LeaseId): LeaseTimeToLive {
   const { LeaseTimeToLiveResponse: response } = fromBinary(LeaseInternalResponseSchema, bytes);
   if (response?.ID !== id) throw new Error("the response is for a different lease");

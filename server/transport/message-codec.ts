@@ -9,36 +9,39 @@ import { WireWriter } from "../proto/wire.ts";
 import { makeMessage } from "../raft/make-message.ts";
 
 /**
- * The framings of etcd's two peer streams. `message` is a length and a raftpb.Message; `msgappv2` leaves out
- * whatever of an append both ends can foretell. Lengths and counts are 8 bytes, big endian.
- * Chunks of the stream carry no meaning: a decoder takes them as they come.
+ * The framing of etcd's two peer streams. A `message` frame is a length and a raftpb.Message. A `msgappv2` frame omits
+ * the fields of an append that both ends can predict. Lengths and counts are 8 bytes, big endian. Chunk boundaries have
+ * no meaning, so a decoder accepts chunks of any size.
  */
 
-/** The longest frame that is accepted, as etcd's message decoder has it; more closes the stream. */
+/** The largest accepted frame, as in etcd's message decoder. A larger one closes the stream. */
 export const MAX_FRAME_BYTES = 512 * 1024 * 1024;
 
-/** Kinds of msgappv2 frames: their first byte. */
+/** The kinds of msgappv2 frames, which their first byte identifies. */
 const LINK_HEARTBEAT = 0;
 const APPEND_ENTRIES = 1;
 const WHOLE_MESSAGE = 2;
 
-/** Memory of its own would cost a small frame more than all its encoding. */
+/** Frames share a slab, because a separate allocation would cost more than encoding a small frame. */
 const frames = new Slab();
 
 /** Keeps an idle msgappv2 stream alive. */
 export const MSGAPP_LINK_HEARTBEAT: Uint8Array = Uint8Array.of(LINK_HEARTBEAT);
 
-/** Keeps an idle message stream alive. In `commit`, which etcd does not read here, it tells how far the sender has applied its log. */
+/**
+ * Encodes the frame that keeps an idle message stream alive. Its `commit` field, which etcd ignores here, carries the
+ * sender's applied index.
+ */
 export function encodeLinkHeartbeat(applied: Index): Uint8Array {
   return encodeMessageFrame(makeMessage({ type: MessageType.Heartbeat, to: NO_NODE, commit: applied }));
 }
 
-/** A heartbeat from and to nobody is not for raft. */
+/** Checks for a link heartbeat, which has no sender or recipient and is not passed to Raft. */
 export function isLinkHeartbeat({ type, from, to }: Message): boolean {
   return type === MessageType.Heartbeat && from === NO_NODE && to === NO_NODE;
 }
 
-/** One frame of the message stream; also the envelope that opens the body of a snapshot transfer. */
+/** Encodes one frame of the message stream. The body of a snapshot transfer also starts with such a frame. */
 export function encodeMessageFrame(message: Message): Uint8Array {
   const size = messageSize(message);
   const frame = frameWriter(8 + size);
@@ -48,13 +51,13 @@ export function encodeMessageFrame(message: Message): Uint8Array {
 }
 
 /**
- * The entries of appends as they stand in frames, so that followers who get the same entries in one turn share one
- * encoding. Entries are told apart by the identity of their objects: one log hands out the same ones to everybody.
+ * Caches encoded entries, so that followers that get the same entries in one event-loop iteration share one encoding.
+ * Entries are compared by object identity, because the log returns the same objects for every follower.
  */
 export class EncodedEntries {
   readonly #byLast = new Map<Entry, { readonly first: Entry | undefined; readonly bytes: Uint8Array }>();
 
-  /** A frame up to its commit index. */
+  /** Returns the frame for these entries, without the trailing commit index. */
   encode(entries: readonly Entry[]): Uint8Array {
     const [first] = entries;
     const last = entries.at(-1);
@@ -79,12 +82,14 @@ function encodeEntries(entries: readonly Entry[]): Uint8Array {
   return frame.buffer;
 }
 
-/** Writes one msgappv2 stream: a fresh one for each connection, because both ends count from zero. */
+/**
+ * Encodes one msgappv2 stream. Each connection needs a new encoder, because both ends start from term and index zero.
+ */
 export class MsgAppEncoder {
   #term: Term = 0;
   #index: Index = 0;
 
-  /** The frame in parts, of which some may be shared with other streams: not to be changed. */
+  /** Returns the frame in parts. Do not modify them, because some may be shared with other streams. */
   encode(message: Message, shared: EncodedEntries): readonly Uint8Array[] {
     assert(message.type === MessageType.App, "the msgappv2 stream carries appends only");
     const { index, logTerm, term, entries, commit } = message;
@@ -108,18 +113,21 @@ export class MsgAppEncoder {
   }
 }
 
-/** What a frame reader found at a position: a frame with its end, or how many bytes it needs at least. */
+/**
+ * The result of reading at a position: a complete frame and its end, or the minimum number of bytes that the frame
+ * needs.
+ */
 type FrameResult =
   | { readonly end: number; readonly message: Message | undefined }
   | { readonly end: undefined; readonly needed: number };
 
-/** Gathers chunks until whole frames can be read from one buffer. */
+/** Buffers chunks until they contain complete frames. */
 class FrameBuffer {
   #chunks: Uint8Array[] = [];
   #length = 0;
   #needed = 1;
 
-  /** All messages whose last byte has come; they may hold views on the chunks. */
+  /** Adds a chunk and returns the messages that are now complete. They may hold views of the chunks. */
   push(chunk: Uint8Array, read: (buffer: Uint8Array, start: number) => FrameResult): Message[] {
     this.#chunks.push(chunk);
     this.#length += chunk.length;
@@ -144,7 +152,10 @@ class FrameBuffer {
   }
 }
 
-/** Reads one message stream. Link heartbeats that tell nothing are passed over. A WireError means: close the connection. */
+/**
+ * Decodes one message stream, and skips link heartbeats that carry no applied index. After a WireError, the caller must
+ * close the connection.
+ */
 export class MessageDecoder {
   readonly #frameBuffer = new FrameBuffer();
 
@@ -163,7 +174,10 @@ function readMessageFrame(buffer: Uint8Array, start: number): FrameResult {
   };
 }
 
-/** Reads one msgappv2 stream: a fresh one for each connection. A WireError means: close the connection. */
+/**
+ * Decodes one msgappv2 stream. Each connection needs a new decoder. After a WireError, the caller must close the
+ * connection.
+ */
 export class MsgAppDecoder {
   readonly #frameBuffer = new FrameBuffer();
   readonly #local: NodeId;
@@ -213,7 +227,7 @@ export class MsgAppDecoder {
     return { end: position + 8, message };
   }
 
-  /** The append that both ends could foretell, but for its entries and its commit index. */
+  /** Reconstructs an append from its entries and commit index. The other fields follow from the stream's state. */
   #reconstructAppend(entries: readonly Entry[], commit: Index): Message {
     return {
       type: MessageType.App,
@@ -261,7 +275,10 @@ function readLength(buffer: Uint8Array, position: number): number | undefined {
   return value;
 }
 
-/** The length-prefixed bytes at `position`, or how many bytes the frame from `start` on needs at least. */
+/**
+ * Returns the length-prefixed bytes at `position`. If they are incomplete, it returns the minimum size of the frame
+ * that begins at `start`.
+ */
 function readBody(buffer: Uint8Array, start: number, position: number): Uint8Array | number {
   const length = readLength(buffer, position);
   if (length === undefined) return position + 8 - start;

@@ -1,21 +1,21 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
 
-/** The oldest cluster that etcd 3.6 talks to. */
+/** The oldest cluster version that etcd 3.6 supports. */
 const MIN_CLUSTER_VERSION = "3.0.0";
-/** What a peer without version headers counts as. */
+/** The version that is assumed for a peer without version headers. */
 const FALLBACK_VERSION = "2.0.0";
 
-/** Who this member is to its peers. */
+/** The identity that this member presents to its peers. */
 export interface NetworkIdentity {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly etcdVersion: string;
-  /** This member's own peer URLs, so that one who does not know it yet can answer. */
+  /** This member's peer URLs, so that a peer that does not know it yet can respond. */
   readonly localPeerUrls: readonly string[];
 }
 
-/** What every request to a raft endpoint carries. */
+/** Returns the headers that every request to a Raft endpoint carries. */
 export function raftHeaders({
   selfId,
   clusterId,
@@ -31,7 +31,10 @@ export function raftHeaders({
   };
 }
 
-/** Why a request to a raft endpoint is not served, in etcd's words and order; undefined: it is, as far as etcd knows. */
+/**
+ * Runs etcd's checks on a request to a Raft endpoint, in etcd's order. Returns etcd's error message, or undefined if
+ * the request passes.
+ */
 export function validatePeerHeaders(headers: IncomingHttpHeaders, identity: NetworkIdentity): string | undefined {
   const peerVersion = majorMinor(getHeader(headers, "x-server-version") ?? FALLBACK_VERSION);
   const peerMinVersion = majorMinor(getHeader(headers, "x-min-cluster-version") ?? FALLBACK_VERSION);
@@ -40,23 +43,23 @@ export function validatePeerHeaders(headers: IncomingHttpHeaders, identity: Netw
   return getHeader(headers, "x-etcd-cluster-id") === hexId(identity.clusterId) ? undefined : "cluster ID mismatch";
 }
 
-/** A header's value; several of one name count as their first. */
+/** Returns the value of a header, or the first value if it is repeated. */
 export function getHeader(headers: IncomingHttpHeaders, name: string): string | undefined {
   const value = headers[name.toLowerCase()];
   return Array.isArray(value) ? value[0] : value;
 }
 
-/** Where the sender of a request to a raft endpoint can be reached, as it says. */
+/** Returns the peer URLs that the sender of a request to a Raft endpoint advertises. */
 export function senderUrls(headers: IncomingHttpHeaders): readonly string[] {
   return (getHeader(headers, "x-peerurls") ?? "").split(",").filter((url) => URL.canParse(url));
 }
 
-/** An id as it stands in headers and paths; undefined if it is none. */
+/** Parses a hexadecimal ID from a header or a path. Returns undefined if it is invalid. */
 export function parseHexId(text: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;
 }
 
-/** A version as one comparable number; what is none counts as the oldest. */
+/** Converts a version to one comparable number. An invalid version counts as the oldest. */
 function majorMinor(version: string): number {
   const [, major, minor] = /^(\d{1,5})\.(\d{1,5})\.\d/.exec(version) ?? [];
   return Number(major ?? 0) * 100_000 + Number(minor ?? 0);

@@ -4,7 +4,7 @@ import type { Metrics } from "../ports/metrics.ts";
 const SNAPSHOT_BOUNDS_S = Array.from({ length: 10 }, (_, i) => 0.1 * 2 ** i);
 const ROUND_TRIP_BOUNDS_S = Array.from({ length: 16 }, (_, i) => 0.0001 * 2 ** i);
 
-/** What the peer network counts, under etcd's names. */
+/** The metrics of the peer network, under etcd's names. */
 export interface NetworkMetrics {
   sentBytes(to: NodeId, bytes: number): void;
   receivedBytes(from: NodeId, bytes: number): void;
@@ -13,14 +13,14 @@ export interface NetworkMetrics {
   connected(self: NodeId, peer: NodeId): void;
   disconnected(self: NodeId, peer: NodeId): void;
   roundTrip(to: NodeId, seconds: number): void;
-  /** A snapshot is on its way; the result is to be called when it is not any more. */
+  /** Counts a snapshot as in flight. Call the returned function when the transfer is over. */
   sendingSnapshot(to: NodeId): () => void;
   receivingSnapshot(from: NodeId): () => void;
   snapshotSent(to: NodeId, isDelivered: boolean, seconds: number): void;
   snapshotReceived(from: NodeId, isAccepted: boolean, seconds: number): void;
 }
 
-/** The counters of a real registry, or ones that forget where there is none. */
+/** Registers the network metrics, or returns no-op ones if there is no registry. */
 export function networkMetrics(metrics: Metrics | undefined): NetworkMetrics {
   if (!metrics) return NOOP_METRICS;
   const counter = (name: string, help: string, ...labels: string[]) =>
@@ -70,7 +70,10 @@ export function networkMetrics(metrics: Metrics | undefined): NetworkMetrics {
   };
 }
 
-/** Bytes by peer in plain numbers: they are counted with every message, and named when they are scraped. */
+/**
+ * Registers a byte counter per peer. It is updated for every message, so it keeps plain numbers and builds the labels
+ * only at a scrape.
+ */
 function byteCounts(
   metrics: Metrics,
   name: string,
@@ -86,7 +89,7 @@ function byteCounts(
   };
 }
 
-/** Snapshots on their way, by peer. */
+/** Registers a gauge of the snapshots in flight per peer. */
 function inflightGauge(metrics: Metrics, direction: "send" | "receive", label: string): (peer: NodeId) => () => void {
   const counts = new Map<NodeId, number>();
   metrics.gaugeFunc(

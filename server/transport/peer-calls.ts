@@ -19,11 +19,14 @@ import { parseHashKv, parseMembers, parseVersion } from "./peer-json.ts";
 export interface PeerCallsOptions {
   readonly client: PeerClient;
   readonly clock: Clock;
-  /** Sent along where the peer checks it; unknown before this member has joined. */
+  /**
+   * The cluster ID, which is sent with the requests for which the peer checks it. It is unknown before this member has
+   * joined.
+   */
   readonly clusterId?: ClusterId | undefined;
 }
 
-/** Requests to another member's peer port, over connections that are kept. */
+/** Creates the client for requests to other members' peer ports. It reuses connections. */
 export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerCalls {
   const send = makeSender(client, clock);
   const protobuf = { "Content-Type": "application/protobuf" };
@@ -79,7 +82,8 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         const request = { path: `${ENTRY_PREFIX}${String(index)}`, faultOf: entryFault };
         return await send(urls, timeoutMs, request, ({ body }) => parseEntryOutcome(decodeUtf8(body)));
       } catch (error) {
-        // etcd does not know the question, and ends where it cannot apply an entry.
+        // etcd does not have this endpoint. It exits if it cannot apply an entry, so a running etcd counts as having
+        // applied it.
         if (error instanceof DomainError && error.fault === "not-capable") return "applied";
         throw error;
       }
@@ -92,13 +96,16 @@ interface CallSpec {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | string;
-  /** The outcome that an answer other than 200 means; undefined: this URL failed. */
+  /** Maps a response with a status other than 200 to a fault. Undefined means that this URL failed. */
   readonly faultOf?: (response: PeerResponse) => DomainError | undefined;
 }
 
-/** Asks the URLs of one peer in turn, each with its share of the time; the first answer counts. */
+/**
+ * Returns a function that tries a peer's URLs in order, each with a share of the timeout. The first usable response is
+ * the result.
+ */
 function makeSender(client: PeerClient, clock: Clock) {
-  /** By URL: there are as many as members have had. */
+  /** One limiter per URL. The map grows only with the URLs that members have had. */
   const limiters = new Map<string, CallLimiter>();
   const limitedCall = async (call: PeerCall): Promise<PeerResponse> => {
     const limiter = limiters.get(call.url) ?? new CallLimiter(clock);
@@ -115,7 +122,7 @@ function makeSender(client: PeerClient, clock: Clock) {
     read: (response: PeerResponse) => T,
   ): Promise<T> => {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    // A second renewal renews again, and a second promotion is refused.
+    // These calls are safe to repeat: a second renewal only renews again, and a second promotion is rejected.
     const call = { method, path, headers, body, isIdempotent: true };
     let failure = new PeerCallError(`${method} ${path}: the peer has no URL`);
     for (const [i, url] of urls.entries()) {

@@ -7,23 +7,26 @@ import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import { DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
 
-/** etcd closes a connection that was idle for 5 s; ours are given up before, so that no request meets a closing one. */
+/**
+ * etcd closes a connection after 5 idle seconds. This client closes it earlier, so that no request is sent on a closing
+ * connection.
+ */
 const IDLE_CONNECTION_MS = 4000;
-/** Idle connections kept for one peer URL. */
+/** The most idle connections that are kept for one peer URL. */
 const MAX_IDLE_CONNECTIONS = 32;
-/** How often the system asks a silent connection for a sign of life; some ten without an answer end it. */
+/** The TCP keepalive time. The kernel closes a connection after about ten probes without a response. */
 const TCP_KEEPALIVE_MS = 5000;
-/** The longest answer to a call; /members is the largest. */
+/** The size limit of a response. The largest one is that of /members. */
 const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 
-/** Opens a connection to a peer that is secured; a peer that is not who it should be is never sent anything. */
+/** Opens a TLS connection to a peer. Nothing is sent to a peer that fails verification. */
 export type PeerTls = (options: ConnectionOptions) => TLSSocket;
 
 export interface PeerClientOptions {
   readonly tls?: PeerTls | undefined;
-  /** Default: as their URLs say. */
+  /** When to use TLS. By default, the scheme of each URL decides. */
   readonly security?: PeerSecurity | undefined;
-  /** The address to call from; undefined: the system chooses. */
+  /** The source address of connections. By default, the system chooses it. */
   readonly localAddress?: string | undefined;
   readonly clock: Clock;
   readonly dialTimeoutMs: number;
@@ -40,7 +43,10 @@ export interface PeerRequest {
 export interface PeerCall extends PeerRequest {
   readonly body?: Uint8Array | string | undefined;
   readonly timeoutMs: number;
-  /** It does no harm if it arrives twice, so it may be tried again: a connection can break after the peer has taken it. */
+  /**
+   * Whether the request is safe to retry. It may then arrive twice, because a connection can break after the peer has
+   * received it.
+   */
   readonly isIdempotent?: boolean;
 }
 
@@ -50,7 +56,7 @@ export interface PeerResponse {
   readonly body: Buffer;
 }
 
-/** HTTP requests to peers, over connections that are kept or over ones of their own. */
+/** Sends HTTP requests to peers, over pooled or dedicated connections. */
 export class PeerClient {
   readonly #options: PeerClientOptions;
   readonly #pooledAgents: Agents;
@@ -65,12 +71,12 @@ export class PeerClient {
     this.#dedicatedAgents = agents({ keepAlive: false }, options.tls);
   }
 
-  /** A request over a connection of its own, for what goes on long; the caller ends it. */
+  /** Starts a long-running request on a dedicated connection. The caller must end it. */
   open(request: PeerRequest): ClientRequest {
     return this.#start(request, this.#dedicatedAgents).request;
   }
 
-  /** A whole request and its whole answer, over a kept connection. Rejects with a PeerCallError. */
+  /** Sends a request over a pooled connection and reads the whole response. Rejects with a PeerCallError. */
   async call(call: PeerCall): Promise<PeerResponse> {
     const deadlineMs = this.#options.clock.monotonicMs() + call.timeoutMs;
     // Without a length Node sends the body of a GET as if it were the next request.
@@ -84,7 +90,7 @@ export class PeerClient {
       try {
         return await this.#complete(request, call, deadlineMs - this.#options.clock.monotonicMs());
       } catch (error) {
-        // The peer closed the kept connection just when we used it again.
+        // The peer closed the pooled connection just as it was reused.
         if (call.isIdempotent && request.reusedSocket && isReset(error)) continue;
         if (call.isIdempotent && attempt.canSwitchScheme && !hasSwitchedScheme) {
           hasSwitchedScheme = true;
@@ -97,7 +103,7 @@ export class PeerClient {
     }
   }
 
-  /** Cuts every connection. */
+  /** Closes all connections. */
   close(): void {
     for (const { http, https } of [this.#pooledAgents, this.#dedicatedAgents]) {
       http.destroy();
@@ -117,8 +123,8 @@ export class PeerClient {
   }
 
   /**
-   * Learns from a connection that fails how the peer wants to be called. Where both ways are possible a certificate that either side
-   * refuses is no reason to stay apart.
+   * Uses a failed connection to learn whether the peer expects TLS or plaintext. If both are allowed, a certificate
+   * that either side rejects must not keep the members from communicating.
    */
   #trackScheme(request: ClientRequest, address: string, useTls: boolean): Attempt {
     const attempt = { canSwitchScheme: false };
@@ -132,7 +138,7 @@ export class PeerClient {
     request.once("response", () => (hasResponded = true));
     request.once("error", ({ code }: NodeJS.ErrnoException) => {
       if (!isConnected) this.#schemes.onUnreachable(address);
-      // Who is slow has understood.
+      // A timeout means that the peer is slow, not that the scheme is wrong.
       else if (!hasResponded && code !== TIMEOUT_CODE)
         attempt.canSwitchScheme = this.#schemes.onProtocolFailure(address, useTls);
     });
@@ -171,9 +177,9 @@ export class PeerClient {
   }
 }
 
-/** What became of a request's connection. */
+/** The outcome of a request's connection. */
 interface Attempt {
-  /** The peer did not understand it, and may the other way, with TLS or without. */
+  /** Whether the peer did not understand the request, and may accept the other scheme (TLS or plaintext). */
   readonly canSwitchScheme: boolean;
 }
 
@@ -182,7 +188,7 @@ interface StartedRequest {
   readonly attempt: Attempt;
 }
 
-/** As the system has it for connections. */
+/** The system's error code for a connection timeout. */
 const TIMEOUT_CODE = "ETIMEDOUT";
 
 function timeoutError(message: string): Error {
@@ -193,7 +199,7 @@ function isReset(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === "ECONNRESET";
 }
 
-/** The whole answer to a request; rejects if there is none, or if it is cut short or too long. */
+/** Waits for the whole response to a request. Rejects if there is none, or if it is truncated or too large. */
 export function awaitResponse(request: ClientRequest): Promise<PeerResponse> {
   return new Promise((resolve, reject) => {
     let hasResponse = false;
@@ -208,7 +214,7 @@ export function awaitResponse(request: ClientRequest): Promise<PeerResponse> {
   });
 }
 
-/** The body of an answer and what goes with it. */
+/** Reads the status, the headers and the body of a response. */
 export async function readResponse(response: IncomingMessage): Promise<PeerResponse> {
   const chunks: Buffer[] = [];
   let length = 0;
@@ -225,7 +231,10 @@ interface Agents {
   readonly https: HttpsAgent;
 }
 
-/** TLS sessions are not resumed: a connection shall show the certificate that is in the file now. */
+/**
+ * Creates the HTTP and HTTPS agents. TLS sessions are not resumed, so that each connection presents the certificate
+ * that is currently on disk.
+ */
 function agents(options: HttpAgentOptions, tls: PeerTls | undefined): Agents {
   const https = new HttpsAgent({ ...options, maxCachedSessions: 0 });
   if (tls)

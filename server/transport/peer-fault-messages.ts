@@ -1,6 +1,8 @@
 import { DomainError, type Fault } from "../base/domain-error.ts";
 
-/** How outcomes stand in the bodies of the peer port: etcd's words, by which members recognise them. */
+/**
+ * The error messages in responses on the peer port. They are etcd's, because members recognize errors by their text.
+ */
 export const PEER_FAULT_MESSAGES = {
   "lease-not-found": "lease not found",
   "not-primary-lessor": "not a primary lessor",
@@ -14,12 +16,12 @@ export const PEER_FAULT_MESSAGES = {
   "cluster-id-mismatch": "cluster ID mismatch",
 } as const satisfies Partial<Record<Fault, string>>;
 
-/** The text of a fault; one that etcd has no words for goes by its name. */
+/** Returns etcd's message for a fault, or the fault's name if etcd has none. */
 export function peerFaultMessage({ fault }: DomainError): string {
   return (PEER_FAULT_MESSAGES as Partial<Record<Fault, string>>)[fault] ?? fault;
 }
 
-/** The first of the faults whose text stands in the body of an answer. */
+/** Returns the first of the faults whose message appears in a response body. */
 export function findFault(
   body: string,
   faults: readonly (keyof typeof PEER_FAULT_MESSAGES)[],

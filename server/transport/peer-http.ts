@@ -16,11 +16,14 @@ import type { PeerCaller } from "../ports/peer-handlers.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { RaftHttp } from "./raft-http.ts";
 
-/** The longest body of a call about leases, or of any other small one. */
+/** The size limit for the body of a lease request or another small request. */
 const MAX_CALL_BYTES = 64 * 1024;
 const PROMOTE_PREFIX = "/members/promote/";
 
-/** For the server on the peer port: a snapshot may come for hours, an idle connection goes after etcd's 5 s. */
+/**
+ * The HTTP server options of the peer port. Requests have no timeout, because a snapshot transfer may take hours. Idle
+ * connections are closed after 5 seconds, as in etcd.
+ */
 export const PEER_SERVER_OPTIONS: ServerOptions = {
   requestTimeout: 0,
   headersTimeout: 10_000,
@@ -28,10 +31,10 @@ export const PEER_SERVER_OPTIONS: ServerOptions = {
   noDelay: true,
 };
 
-/** Answers a request of a peer; rejects with a bug. */
+/** Handles a peer's request. It rejects only because of a bug. */
 export type PeerHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
-/** Serves everything on the peer port. */
+/** Returns the handler for all requests on the peer port. */
 export function peerHttpHandler(options: PeerPortOptions): PeerHandler {
   const raft = new RaftHttp(options);
   return (request, response) => {
@@ -129,7 +132,7 @@ function leaseStatus({ fault }: DomainError, isRenewal: boolean): number {
   return isRenewal ? 400 : 500;
 }
 
-/** The peer hangs up when it, or its own caller, does not wait any more. */
+/** Treats a closed connection as a cancellation. The peer disconnects when it, or its own client, stops waiting. */
 function toPeerCaller({ response }: Exchange): PeerCaller {
   return {
     get isCancelled() {
@@ -158,7 +161,7 @@ function promoteStatus({ fault }: DomainError): number {
   return fault === "timeout" ? 408 : 500;
 }
 
-/** What was promised, or the fault that came instead; anything else is a bug and goes on. */
+/** Returns the promise's value, or the DomainError that it rejects with. Any other error is a bug and is rethrown. */
 async function catchDomainError<T>(promise: Promise<T>): Promise<T | DomainError> {
   try {
     return await promise;
@@ -168,7 +171,7 @@ async function catchDomainError<T>(promise: Promise<T>): Promise<T | DomainError
   }
 }
 
-/** What a parser makes of the sender's bytes; undefined: they are malformed. */
+/** Returns the parser's result, or undefined if the input is malformed. */
 function tryParse<T>(parse: () => T): T | undefined {
   try {
     return parse();

@@ -1,9 +1,12 @@
 import { goJsonString, parseIdJson } from "../base/id-json.ts";
 import type { PeerHashKv, PeerVersion, RemoteMember } from "../ports/network.ts";
 
-/** The JSON of the peer port: what Go's encoding/json makes of etcd's types, ids as decimal 64-bit numbers. */
+/**
+ * Encodes and decodes the JSON of the peer port. It matches what Go's encoding/json produces for etcd's types, with IDs
+ * as decimal 64-bit numbers.
+ */
 
-/** Members in the order of their ids, and a newline, as /members lists them. */
+/** Encodes the response of /members: the members sorted by ID, followed by a newline. */
 export function membersJson(members: readonly RemoteMember[]): string {
   const ascending = members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
   return `[${ascending.map(memberJson).join(",")}]\n`;
@@ -39,7 +42,7 @@ export function parseMembers(text: string): readonly RemoteMember[] {
   });
 }
 
-/** Our release comes last, where etcd does not look. */
+/** Encodes the response of /version. The Kvorum release comes last, in a field that etcd ignores. */
 export function versionJson({ etcdserver, etcdcluster, storage, kvorum }: PeerVersion): string {
   return JSON.stringify({ etcdserver, etcdcluster, storage, ...(kvorum !== undefined && { kvorum }) });
 }
@@ -56,7 +59,7 @@ export function parseVersion(text: string): PeerVersion {
   };
 }
 
-/** Zero fields are left out. */
+/** Encodes a HashKV response. Fields with the value zero are omitted. */
 export function hashKvJson({ revision, hash, compactRevision, hashRevision }: PeerHashKv): string {
   return JSON.stringify({
     header: revision === 0 ? {} : { revision },
@@ -77,7 +80,7 @@ export function parseHashKv(text: string): PeerHashKv {
   };
 }
 
-/** The revision that a hash is asked for; 0: the current one. */
+/** Returns the revision for which a hash is requested. 0 means the current revision. */
 export function parseHashKvRequest(text: string): number {
   return parseCounter(requireObject(JSON.parse(text))["revision"]);
 }

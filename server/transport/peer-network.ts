@@ -18,11 +18,14 @@ import { PeerDataCheck, type PeerDataCheckOptions } from "./safeguards/peer-data
 import { Peer } from "./peer.ts";
 import type { StreamKind } from "./stream-writer.ts";
 
-/** etcd allows a connection a second, and the time of an election. */
+/** As in etcd, the dial timeout is one second plus the election timeout. */
 const DIAL_MS = 1000;
-/** A third of the silence after which a stream counts as dead; deadlines are looked at twice as often. */
+/** A third of the silence after which a stream counts as dead. Deadlines are checked twice per interval. */
 const LINK_HEARTBEAT_MS = 5000 / 3;
-/** Senders that are not members, as far as this member knows: a laggard's newer peers. */
+/**
+ * The most senders that are tracked without being known members. A lagging member needs them to respond to peers that
+ * joined recently.
+ */
 export const MAX_REMOTES = 32;
 
 export interface PeerNetworkOptions
@@ -34,15 +37,15 @@ export interface PeerNetworkOptions
   readonly electionTimeoutMs: number;
   readonly tls?: PeerTls | undefined;
   readonly security?: PeerSecurity | undefined;
-  /** The address to call peers from; undefined: the system chooses. */
+  /** The source address of connections to peers. By default, the system chooses it. */
   readonly localAddress?: string | undefined;
   readonly metrics?: Metrics | undefined;
 }
 
 /**
- * etcd's peer protocol. Each member opens two streams to every other to hear it; what it has to say
- * goes into the streams that the others have opened (`attach`), or by POST while there are none. Members are told apart
- * by their ids: two of them may have the same URL.
+ * Implements etcd's peer protocol. Each member opens two streams to every peer to receive its messages. It sends on the
+ * streams that the peer has opened (`attach`), or by POST while there are none. Peers are identified by ID, because two
+ * members may have the same URL.
  */
 export class PeerNetwork implements Network {
   readonly metrics: NetworkMetrics;
@@ -156,17 +159,19 @@ export class PeerNetwork implements Network {
     return this.dataCheck.isEtcd(id);
   }
 
-  /** The streams that the peer has opened here: messages for it go there, others by POST. */
+  /**
+   * Returns the streams that the peer has opened to this member. Messages use those streams, or POST if there are none.
+   */
   streamsTo(id: NodeId): readonly StreamKind[] {
     return this.#peers.get(id)?.attachedStreams ?? [];
   }
 
-  /** Bytes held for the peer because it has not taken them yet. */
+  /** Returns the bytes that are buffered for the peer. */
   pendingBytesTo(id: NodeId): number {
     return this.#peers.get(id)?.pendingBytes ?? 0;
   }
 
-  /** Someone who is not known as a member sent something: answers can reach it over the pipeline. */
+  /** Adds a sender that is not a known member, so that responses can reach it through the pipeline. */
   addRemote(id: NodeId, peerUrls: readonly string[]): void {
     const { handlers, logger } = this.#options;
     if (this.#isClosed || id === this.identity.selfId || this.#peers.has(id) || handlers.isRemoved(id)) return;
@@ -177,7 +182,10 @@ export class PeerNetwork implements Network {
     logger.info("added new remote peer", { "remote-peer-id": hexId(id), "remote-peer-urls": usable });
   }
 
-  /** Gives a member's request for a stream its messages; false: it is not known here. */
+  /**
+   * Attaches a member's stream request, so that its messages are sent on the response. Returns false if the member is
+   * unknown.
+   */
   attach(id: NodeId, kind: StreamKind, response: ServerResponse): boolean {
     const peer = this.#peers.get(id);
     if (!peer?.isStarted || !this.#options.handlers.isKnown(id)) return false;
@@ -186,7 +194,7 @@ export class PeerNetwork implements Network {
     return true;
   }
 
-  /** Gives raft a message from the network, unless it must not have it; then it says why. */
+  /** Passes a received message to Raft. If the message is rejected, it returns the reason instead. */
   deliver(message: Message): string | undefined {
     const problem = this.validateMessage(message);
     if (problem === undefined) this.#options.handlers.onMessage(message);
@@ -197,13 +205,16 @@ export class PeerNetwork implements Network {
     return problem;
   }
 
-  /** Why a message is not for raft; undefined: it is. A snapshot's message comes with its database only. */
+  /**
+   * Returns the reason why a message must not reach Raft, or undefined if it is valid. A MsgSnap is valid only together
+   * with its body.
+   */
   validateMessage({ type, from, to, entries }: Message, hasSnapshotBody = false): string | undefined {
     if (isLocalMessage(type) || isLocalTarget(from)) return "local message";
     if (to !== this.identity.selfId) return "message to another member";
     if (this.#options.handlers.isRemoved(from)) return "message from removed member";
     if ((type === MessageType.Snap) !== hasSnapshotBody) return "snapshot message without snapshot data";
-    // Raft has to look into it before it has a place in the log, and ends with what it cannot read.
+    // Raft decodes a configuration change before it appends it, and a malformed one would crash the member.
     if (type === MessageType.Prop && !entries.every(isDecodable)) return "malformed configuration change";
     return undefined;
   }
@@ -248,7 +259,10 @@ export class PeerNetwork implements Network {
     });
   }
 
-  /** In a turn of its own: raft may just be handing out the messages that could not be sent. */
+  /**
+   * Reports an unreachable peer in a later event-loop iteration, because Raft may still be emitting the messages that
+   * could not be sent.
+   */
   #reportUnreachable(id: NodeId): void {
     if (this.#unreachable.has(id)) return;
     this.#unreachable.add(id);
@@ -277,7 +291,7 @@ export class PeerNetwork implements Network {
   }
 }
 
-/** Whether a proposed entry is what it says: a change of members that can be decoded, or anything else. */
+/** Checks that a proposed configuration change can be decoded. Entries of other types always pass. */
 function isDecodable({ type, data = new Uint8Array() }: Entry): boolean {
   try {
     if (type === EntryType.ConfChange) decodeConfChange(data);

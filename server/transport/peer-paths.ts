@@ -1,6 +1,6 @@
-/** Ours beside etcd's paths: what became of an entry of the log, whose index follows. */
+/** Kvorum's own path for the result of applying a log entry. The entry's index follows the prefix. */
 export const ENTRY_PREFIX = "/kvorum/entries/";
 
-/** Ours, in the answer of /members: how far the member has applied its log. */
+/** Kvorum's own headers in the response of /members, with the member's applied index and its term. */
 export const APPLIED_HEADER = "X-Kvorum-Applied";
 export const APPLIED_TERM_HEADER = "X-Kvorum-Applied-Term";

@@ -3,7 +3,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 
-/** Different reasons that are logged while a peer cannot be reached. */
+/** The most distinct reasons that are logged while a peer is unreachable. */
 const MAX_LOGGED_REASONS = 16;
 
 export interface PeerStatusOptions {
@@ -14,12 +14,15 @@ export interface PeerStatusOptions {
   readonly metrics: NetworkMetrics;
 }
 
-/** Whether a peer can be reached, and since when: it can while one of the streams that we dialed is up. */
+/**
+ * Tracks whether a peer is reachable, and since when. It always counts as reachable while a stream that this member
+ * dialed is up.
+ */
 export class PeerStatus {
   readonly #options: PeerStatusOptions;
   #streams = 0;
   #activeSinceMs: number | undefined;
-  /** What was complained about since the peer was last active. */
+  /** The reasons that have been logged since the peer was last active. */
   readonly #loggedReasons = new Set<string>();
 
   constructor(options: PeerStatusOptions) {
@@ -30,7 +33,7 @@ export class PeerStatus {
     return this.#activeSinceMs;
   }
 
-  /** A stream from the peer has begun; the result is to be called when it has ended. */
+  /** Records that a stream from the peer has opened. Call the returned function when it closes. */
   streamUp(): (reason: string) => void {
     this.#streams++;
     this.up();
@@ -40,7 +43,7 @@ export class PeerStatus {
     };
   }
 
-  /** Something went through to the peer. */
+  /** Records a successful exchange with the peer. */
   up(): void {
     if (this.#activeSinceMs !== undefined) return;
     const { selfId, peerId, clock, logger, metrics } = this.#options;
@@ -50,7 +53,7 @@ export class PeerStatus {
     logger.info("peer became active", { "peer-id": hexId(peerId) });
   }
 
-  /** Something did not go through to the peer. The same reason is logged once. */
+  /** Records a failure to reach the peer. Each reason is logged once. */
   down(reason: string): void {
     const { selfId, peerId, logger, metrics } = this.#options;
     const fields = { "peer-id": hexId(peerId), error: reason };

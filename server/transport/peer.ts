@@ -31,14 +31,14 @@ export interface PeerOptions {
   readonly onUnreachable: () => void;
   readonly onRemoved: () => void;
   readonly onDataMismatch: (mismatch: DataMismatch) => void;
-  /** The stream has ended on which the peer sends proposals. */
+  /** Called when the stream on which the peer sends proposals has closed. */
   readonly onDisconnected: () => void;
   readonly onSnapshotSent: (isDelivered: boolean) => void;
 }
 
 const STREAM_KINDS: readonly StreamKind[] = ["msgapp", "message"];
 
-/** All channels to one other member: streams in both directions, the pipeline, snapshots. */
+/** Manages all channels to one peer: the streams in both directions, the pipeline and snapshot transfers. */
 export class Peer {
   readonly id: NodeId;
   readonly #options: PeerOptions;
@@ -53,7 +53,7 @@ export class Peer {
   #transfer: { readonly done: Promise<void>; readonly abort: AbortController } | undefined;
   #hasDroppedMessages = false;
   #lastPauseEndMs = Number.NEGATIVE_INFINITY;
-  /** When the last proposal was sent. */
+  /** The time at which the last proposal was sent. */
   #lastProposalMs: number | undefined;
 
   constructor(options: PeerOptions) {
@@ -79,7 +79,7 @@ export class Peer {
       peerId: address.id,
       urls: this.#urls,
       status: this.#status,
-      // Nobody else finds out whether a peer is there that no stream is opened to.
+      // Without streams, only the pipeline can find out whether the peer is reachable.
       mayPost: () => !this.isStarted || this.#dialBackoff.isReachable,
       onSent: (bytes) => {
         metrics.sentBytes(this.id, bytes);
@@ -91,7 +91,7 @@ export class Peer {
     });
   }
 
-  /** False: only the pipeline is used, because the peer is not known as a member (etcd's "remote"). */
+  /** False if the peer is not a known member (etcd's "remote"). Only the pipeline is used then. */
   get isStarted(): boolean {
     return this.#prober !== undefined;
   }
@@ -100,7 +100,7 @@ export class Peer {
     return this.#status.activeSinceMs;
   }
 
-  /** Whether one of its streams has brought anything since this process last stood still. */
+  /** Whether any of the peer's streams has delivered data since this process last paused. */
   get isSeenSincePause(): boolean {
     return this.#readers.some((reader) => reader.hasReceivedSince(this.#lastPauseEndMs));
   }
@@ -109,7 +109,7 @@ export class Peer {
     return STREAM_KINDS.filter((kind) => this.#writers[kind].isAttached);
   }
 
-  /** Whether a message that is no append leaves at once. */
+  /** Whether a message other than an append would be sent immediately. */
   get canSendNow(): boolean {
     const { message } = this.#writers;
     return message.isAttached ? message.canSendNow : this.#pipeline.isIdle;
@@ -119,7 +119,7 @@ export class Peer {
     return this.#writers.msgapp.pendingBytes + this.#writers.message.pendingBytes;
   }
 
-  /** Opens the streams by which this member hears the peer. */
+  /** Opens the streams on which this member receives the peer's messages. */
   start(): void {
     const {
       identity,
@@ -167,7 +167,7 @@ export class Peer {
     this.#dialBackoff.retryNow();
   }
 
-  /** Gives the peer's own request for a stream its messages. */
+  /** Attaches the peer's stream request, so that messages for the peer are sent on its response. */
   attach(kind: StreamKind, response: ServerResponse): void {
     this.#writers[kind].attach(response);
     this.#dialBackoff.retryNow();
@@ -178,8 +178,8 @@ export class Peer {
   }
 
   /**
-   * Queues a message on the best channel that there is; `flush` sends it. A proposal leaves now or is
-   * lost: later nobody may want it any more, and from here it could not be taken back.
+   * Queues a message on the best available channel, for `flush` to send. A proposal is dropped unless it can be sent
+   * immediately, because it may be abandoned later and could not be removed from this queue.
    */
   queue(message: Message, shared: EncodedEntries): void {
     const { msgapp, message: messageWriter } = this.#writers;
@@ -193,7 +193,7 @@ export class Peer {
     if (!isAccepted) this.#hasDroppedMessages = true;
   }
 
-  /** Sends what was queued in this turn, in one write for each stream. */
+  /** Sends the messages that were queued in this event-loop iteration, in one write per stream. */
   flush(): void {
     const bytes = this.#writers.msgapp.flush() + this.#writers.message.flush();
     if (bytes > 0) this.#options.metrics.sentBytes(this.id, bytes);
@@ -202,12 +202,15 @@ export class Peer {
     this.#reportSendFailure();
   }
 
-  /** What waits was written for a log that the peer has no more. */
+  /** Drops the messages in the pipeline, because they assume log entries that the peer has lost. */
   dropQueued(): void {
     this.#pipeline.drop();
   }
 
-  /** Hangs up if nothing was heard since the last proposal was sent: it may still be on its way. */
+  /**
+   * Closes the message stream if nothing has arrived from the peer since the last proposal was sent. That proposal may
+   * still be in transit.
+   */
   withdrawProposals(): void {
     const sentMs = this.#lastProposalMs;
     this.#lastProposalMs = undefined;
@@ -215,7 +218,7 @@ export class Peer {
     this.#writers.message.close();
   }
 
-  /** Streams a snapshot; one that is still under way to the same peer is given up for it. */
+  /** Streams a snapshot. A transfer to the same peer that is still in progress is aborted first. */
   sendSnapshot(message: Message, body: SnapshotBody): void {
     const previous = this.#transfer;
     previous?.abort.abort();
@@ -228,14 +231,14 @@ export class Peer {
     this.#transfer = { done, abort };
   }
 
-  /** The silence of a time in which this process did not run says nothing of the peer. */
+  /** Restarts the stream deadlines after a process pause, which must not count as silence of the peer. */
   afterPause(): void {
     for (const reader of this.#readers) reader.afterPause();
     this.#lastPauseEndMs = this.#options.clock.monotonicMs();
     for (const writer of Object.values(this.#writers)) writer.afterPause();
   }
 
-  /** Whether the streams live; to be called several times within their deadline. */
+  /** Closes streams that have timed out. Call it several times per deadline. */
   checkDeadlines(): void {
     for (const reader of this.#readers) reader.checkDeadline();
     for (const writer of Object.values(this.#writers)) writer.checkDeadline();
@@ -245,7 +248,7 @@ export class Peer {
     for (const writer of Object.values(this.#writers)) writer.heartbeat(applied);
   }
 
-  /** Ends all channels; resolves when no snapshot is on its way any more. */
+  /** Closes all channels, and resolves when no snapshot transfer is in progress. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#prober?.close();

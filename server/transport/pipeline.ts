@@ -8,12 +8,15 @@ import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** Requests at the same time, and messages that wait for one to end (etcd's pipeline). */
+/** The limits on concurrent requests and on queued messages, as in etcd's pipeline. */
 const MAX_REQUESTS = 4;
 export const MAX_PIPELINED_MESSAGES = 64;
-/** Bytes of entries that wait; the message that exceeds it is the last one taken. */
+/** The limit on the bytes of queued entries. The message that exceeds it is the last one accepted. */
 const MAX_PIPELINED_BYTES = 64 * 1024 * 1024;
-/** A message that was not taken after so long is lost (etcd's connection write deadline); no proposal waits so long for its outcome. */
+/**
+ * A message that the peer has not accepted within this time counts as lost (etcd's connection write deadline). No
+ * proposal waits this long for its result.
+ */
 const POST_TIMEOUT_MS = 5000;
 
 export interface PipelineOptions {
@@ -23,7 +26,7 @@ export interface PipelineOptions {
   readonly urls: UrlPicker;
   readonly client: PeerClient;
   readonly status: PeerStatus;
-  /** Whether the peer is known to be there; until then messages wait for `resume` or `drop`. */
+  /** Checks whether the peer is known to be reachable. Until it is, messages wait for `resume` or `drop`. */
   readonly mayPost: () => boolean;
   readonly onSent: (bytes: number) => void;
   readonly onLost: () => void;
@@ -31,8 +34,8 @@ export interface PipelineOptions {
 }
 
 /**
- * Sends single messages by POST /raft while there is no stream; they may overtake each other. None is sent twice: a proposal would be
- * applied twice, and etcd 3.6 may serve a stale read after a ReadIndex that comes twice.
+ * Sends single messages by POST /raft while there is no stream. They may arrive out of order. No message is sent twice,
+ * because a proposal would be applied twice, and etcd 3.6 may serve a stale read after a duplicate ReadIndex.
  */
 export class Pipeline {
   readonly #options: PipelineOptions;
@@ -44,12 +47,12 @@ export class Pipeline {
     this.#options = options;
   }
 
-  /** Whether the next message is posted at once. */
+  /** Whether the next message would be posted immediately. */
   get isIdle(): boolean {
     return this.#waiting.length === 0 && this.#requests < MAX_REQUESTS && this.#options.mayPost();
   }
 
-  /** False: there is no more room. */
+  /** Queues a message. Returns false if the queue is full. */
   push(message: Message): boolean {
     if (this.#waiting.length >= MAX_PIPELINED_MESSAGES || this.#waitingBytes >= MAX_PIPELINED_BYTES) return false;
     const bytes = payloadBytes(message);
@@ -59,7 +62,7 @@ export class Pipeline {
     return true;
   }
 
-  /** Sends what waits, as far as that is allowed. */
+  /** Sends queued messages, up to the limit on concurrent requests, if the peer is reachable. */
   resume(): void {
     while (this.#requests < MAX_REQUESTS && this.#options.mayPost()) {
       const next = this.#waiting.take();
@@ -73,7 +76,7 @@ export class Pipeline {
     }
   }
 
-  /** What waits is lost: the peer is not there. */
+  /** Drops the queued messages and reports them as lost. */
   drop(): void {
     const hadQueuedMessages = this.#waiting.length > 0;
     this.close();
@@ -111,8 +114,8 @@ export class Pipeline {
 }
 
 /**
- * Whether a peer says that this member was removed from the cluster. etcd says the same of whoever wrote the message, which
- * may be another member: a proposal that is passed on keeps its sender.
+ * Checks whether a response reports that this member was removed. etcd's response refers to the author of the message.
+ * That may be another member, because a forwarded proposal keeps its original sender.
  */
 export function isRemovalReport(
   response: PeerResponse,
@@ -123,7 +126,7 @@ export function isRemovalReport(
   return response.status === 403 && isSameCluster && message.from === selfId;
 }
 
-/** What a peer said instead of taking a message. */
+/** Formats the response with which a peer rejected a message. */
 export function describeRejection({ status, body }: PeerResponse): string {
   return `HTTP status ${String(status)}: ${body.toString("utf8", 0, 200).trim()}`;
 }

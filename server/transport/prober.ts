@@ -5,9 +5,9 @@ import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** How often a peer is asked, as etcd does it. */
+/** The probe interval, as in etcd. */
 const PROBE_MS = 4000;
-/** From this difference on the clocks of two members are complained about. */
+/** A larger difference between the clocks of two members is logged as a warning. */
 const MAX_CLOCK_DIFFERENCE_MS = 1000;
 
 export interface ProberOptions {
@@ -17,11 +17,11 @@ export interface ProberOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: NetworkMetrics;
-  /** Whether the peer is known to be there. */
+  /** Checks whether the peer is known to be reachable. */
   readonly isReachable: () => boolean;
 }
 
-/** Asks a peer's /raft/probing regularly: how long an answer takes, and whether the clocks agree. */
+/** Polls a peer's /raft/probing endpoint to measure the round-trip time and the clock drift. */
 export class Prober {
   readonly #options: ProberOptions;
   readonly #timer: Timer;
@@ -58,7 +58,7 @@ export class Prober {
         });
       }
     } catch {
-      // The streams notice and report a peer that cannot be reached.
+      // The streams detect and report an unreachable peer.
     } finally {
       this.#isProbing = false;
     }

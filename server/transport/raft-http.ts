@@ -10,10 +10,13 @@ import { DUPLICATE_PROCESS_STATUS } from "./safeguards/peer-process-check.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
-/** The longest message that is taken by POST; raft's own are about 1 MiB. */
+/** The size limit of a message that is sent by POST. Raft's own messages are about 1 MiB. */
 const MAX_POST_BYTES = 64 * 1024 * 1024;
 
-/** The endpoints below /raft: pipeline, streams, snapshots, probing; checked in etcd's order. */
+/**
+ * Serves the endpoints under /raft: the pipeline, streams, snapshots and probing. Requests are validated in etcd's
+ * order.
+ */
 export class RaftHttp {
   readonly #options: PeerPortOptions;
   readonly #snapshots: SnapshotReceiver;
@@ -23,7 +26,7 @@ export class RaftHttp {
     this.#snapshots = new SnapshotReceiver(options);
   }
 
-  /** False: there is no such endpoint. */
+  /** Serves a request. Returns false if its path is not a Raft endpoint. */
   async serve(exchange: Exchange): Promise<boolean> {
     const { path } = exchange;
     if (path === "/raft") await this.#post(exchange);
@@ -61,7 +64,7 @@ export class RaftHttp {
     if (!requireMethod(exchange, "GET")) return;
     const { handlers, network, onMemberConnection } = this.#options;
     const { request, response, path } = exchange;
-    // Without it the peer takes us for etcd 2.0 and hangs up.
+    // Without this header, the peer assumes etcd 2.0 and disconnects.
     response.setHeader("X-Server-Version", network.identity.etcdVersion);
     if (!this.#isCompatible(exchange)) return;
     const [, kind, fromText = ""] = /^\/raft\/stream\/(msgapp|message)\/([^/]*)$/.exec(path) ?? [];
@@ -84,7 +87,7 @@ export class RaftHttp {
     sendError(exchange, status, reason);
   }
 
-  /** Etcd's prober reads the time, whatever the content type says. */
+  /** Responds with the current time. etcd's prober parses the body regardless of the content type. */
   #probe(exchange: Exchange): void {
     const now = new Date(this.#options.clock.unixMs()).toISOString();
     sendBody(exchange, "text/plain; charset=utf-8", `{"OK":true,"Now":"${now}"}\n`);
@@ -113,7 +116,8 @@ export class RaftHttp {
     else if (mismatch) sendError(exchange, 412, "the members' data has diverged");
     if (from === undefined) return !mismatch;
     if (mismatch) handlers.onDataMismatch(from, mismatch);
-    // Two that both have other disks than before would wait for each other.
+    // Record the peer even while a rejoin is pending. Otherwise two members that both have new disks would wait for
+    // each other.
     if ((!mismatch || mismatch === "rejoin-pending") && handlers.isKnown(from)) dataCheck.recordPeer(from, headers);
     return !mismatch;
   }
@@ -127,13 +131,13 @@ export class RaftHttp {
     const mismatch = dataCheck.processes.isDuplicate(from, headers)
       ? "duplicate-peer"
       : dataCheck.checkPeer(from, headers);
-    // A removed member is not heard either way, and has to be told that it was removed.
+    // A removed member's messages are dropped anyway, and it must get the response that reports its removal.
     return handlers.isRemoved(from) && (mismatch === "diverged" || mismatch === "peer-lost-disk")
       ? undefined
       : mismatch;
   }
 
-  /** A member that this one does not know yet says where it can be answered. */
+  /** Records the peer URLs of a sender that is not a known member yet, so that responses can reach it. */
   #rememberSender(
     { request: { headers } }: Exchange,
     id = parseHexId(getHeader(headers, "x-server-from") ?? ""),

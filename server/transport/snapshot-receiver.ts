@@ -7,12 +7,12 @@ import { sendError, type Exchange } from "./http-exchange.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { snapshotProgress } from "./snapshot-progress.ts";
 
-/** The longest message before a database (etcd's snapshotLimitByte). */
+/** The size limit of the Raft message that precedes the snapshot data (etcd's snapshotLimitByte). */
 const MAX_ENVELOPE_BYTES = 64 * 1024 * 1024;
-/** A sender that sends nothing for so long while we wait is given up (etcd's connection read deadline). */
+/** A transfer is aborted if a read gets no data for this long (etcd's connection read deadline). */
 const SILENCE_DEADLINE_MS = 5000;
 
-/** One transfer whose message has come; its database is taken in, or waits. */
+/** A transfer whose Raft message has arrived. Its data is being imported, or is waiting for that. */
 interface IncomingTransfer {
   readonly exchange: Exchange;
   readonly message: Message;
@@ -20,14 +20,15 @@ interface IncomingTransfer {
 }
 
 /**
- * Takes snapshots in: the message, then the database as it comes, at the pace of the disk. There is
- * one at a time. Another one waits while that is still useful, and ends it if not; only that of the latest leader waits.
+ * Receives snapshots one at a time: first the Raft message, then the data, as fast as the disk allows. A second
+ * transfer waits if the current one is still useful, and aborts it otherwise. Only the transfer from the latest leader
+ * is kept waiting.
  */
 export class SnapshotReceiver {
   readonly #options: PeerPortOptions;
   #current: IncomingTransfer | undefined;
   #next: IncomingTransfer | undefined;
-  /** Of the present one, which never rejects. */
+  /** Resolves when the current transfer is over. It never rejects. */
   #done: Promise<void> = Promise.resolve();
 
   constructor(options: PeerPortOptions) {
@@ -89,7 +90,10 @@ export class SnapshotReceiver {
     }
   }
 
-  /** The message in front of the database; undefined: there is none that may be taken, and the request is answered. */
+  /**
+   * Reads the Raft message that precedes the data. If it is invalid, this sends an error response and returns
+   * undefined.
+   */
   async #readEnvelope(exchange: Exchange, body: SnapshotStream): Promise<Message | undefined> {
     const { network, logger } = this.#options;
     let message: Message;
@@ -115,7 +119,7 @@ function logRejection(logger: PeerPortOptions["logger"], from: NodeId, reason: s
   logger.warn("refused database snapshot", { "remote-snapshot-sender-id": hexId(from), reason });
 }
 
-/** The body of such a request, read from its start. */
+/** Reads the body of a snapshot request sequentially. */
 class SnapshotStream {
   readonly #exchange: Exchange;
   readonly #clock: Clock;
@@ -135,7 +139,7 @@ class SnapshotStream {
     return this.#readExactly(Number(length));
   }
 
-  /** All that follows; throws if it is cut short. */
+  /** Yields the data after the Raft message. Throws if it is truncated. */
   async *rest(): AsyncGenerator<Uint8Array> {
     if (this.#buffered.length > 0) yield this.#buffered;
     for (;;) {

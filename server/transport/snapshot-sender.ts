@@ -8,10 +8,13 @@ import { awaitResponse, type PeerResponse, type PeerClient } from "./peer-client
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { PROGRESS_HEADER } from "./snapshot-progress.ts";
 
-/** A peer that takes none of the database for so long is given up, unless it is heard: it may be busy with another one. */
+/**
+ * A transfer is aborted if the peer accepts no data for this long. A peer that is otherwise active gets more time,
+ * because it may be busy with another snapshot.
+ */
 const STALL_MS = 30_000;
 const MAX_STALLS_WHILE_ACTIVE = 20;
-/** How long a peer that has the whole database may take without responding or reporting progress. */
+/** How long a peer that has received the whole snapshot may take without responding or reporting progress. */
 const INSTALL_TIMEOUT_MS = 10 * 60 * 1000;
 
 export interface SnapshotTransfer {
@@ -22,17 +25,17 @@ export interface SnapshotTransfer {
   readonly dataCheck: PeerDataCheck;
   readonly client: PeerClient;
   readonly clock: Clock;
-  /** Whether the peer is there, as far as its other channels tell. */
+  /** Checks whether the peer is reachable on its other channels. */
   readonly isPeerActive: () => boolean;
-  /** Ends the transfer early. */
+  /** Aborts the transfer. */
   readonly signal: AbortSignal;
   readonly onSent: (bytes: number) => void;
 }
 
 /**
- * Streams a snapshot by POST /raft/snapshot: the message, then the database as fast as the peer
- * takes it. Resolves with the peer's answer; a transfer that fails or stalls rejects, and its request is cut short,
- * so that the peer never takes a part for the whole.
+ * Streams a snapshot by POST /raft/snapshot: first the Raft message, then the data, as fast as the peer accepts it.
+ * Resolves with the peer's response. If the transfer fails or stalls, it rejects and aborts the request, so that the
+ * peer never mistakes a partial snapshot for a complete one.
  */
 export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerResponse> {
   const { url, identity, dataCheck, message, client, signal } = transfer;
@@ -53,7 +56,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerResp
   };
   signal.addEventListener("abort", onAbort);
   const response = awaitResponse(request);
-  // Whoever awaits it may come later than its failure.
+  // Avoid an unhandled rejection if the response fails before it is awaited.
   response.catch(() => undefined);
   let isWritten = false;
   const written = writeBody(request, transfer).then(() => {
@@ -87,7 +90,7 @@ function awaitImport(request: ClientRequest, response: Promise<PeerResponse>, cl
   });
 }
 
-/** An answer before the database was there can only be a refusal. */
+/** Handles a response that arrives before all data was sent, which can only be a rejection. */
 async function handleEarlyResponse(response: Promise<PeerResponse>): Promise<PeerResponse> {
   const { status, ...rest } = await response;
   if (status === 204) throw new Error("the peer responded before it had received the whole snapshot");
@@ -112,7 +115,7 @@ async function writeBody(request: ClientRequest, transfer: SnapshotTransfer): Pr
   request.end();
 }
 
-/** Writes a piece; resolves when the kernel has it, so that its array may be used again. */
+/** Writes a chunk, and resolves when the kernel has accepted it, so that its buffer can be reused. */
 async function writeSnapshotChunk(
   request: ClientRequest,
   chunk: Uint8Array,
@@ -126,7 +129,7 @@ async function writeSnapshotChunk(
   const onClose = Promise.withResolvers<void>();
   request.once("close", onClose.resolve);
   const flushed = new Promise<void>((resolve) => {
-    // A failure is told by the request itself; here it only means that nobody reads the array any more.
+    // The request reports a failure itself. Here the callback only means that the buffer is free again.
     request.write(chunk, () => {
       resolve();
     });

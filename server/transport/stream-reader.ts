@@ -14,9 +14,9 @@ import type { PeerStatus } from "./peer-status.ts";
 import type { StreamKind } from "./stream-writer.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** A stream on which nothing has come for so long is dead: link heartbeats come three times as often. */
+/** A stream that delivers nothing for this long is dead. Link heartbeats are sent three times per deadline. */
 const SILENCE_DEADLINE_MS = 5000;
-/** At most one attempt of this stream in this time. */
+/** The minimum interval between two attempts to open this stream. */
 const REDIAL_MS = 100;
 
 export interface StreamReaderOptions {
@@ -30,14 +30,14 @@ export interface StreamReaderOptions {
   readonly status: PeerStatus;
   readonly dialBackoff: DialBackoff;
   readonly onMessages: (messages: readonly Message[], bytes: number) => void;
-  /** The peer knows that this member was removed. */
+  /** Called when the peer reports that this member was removed. */
   readonly onRemoved: () => void;
   readonly onDataMismatch: (mismatch: DataMismatch) => void;
-  /** A stream that was up has ended. */
+  /** Called when an established stream has closed. */
   readonly onEnded: () => void;
 }
 
-/** One attempt: its request, and the stream once it has begun. */
+/** One connection attempt: its request, and the state of the stream once it is established. */
 interface Attempt {
   readonly request: ClientRequest;
   readonly url: string;
@@ -46,7 +46,7 @@ interface Attempt {
   end: ((reason: string) => void) | undefined;
 }
 
-/** A stream that this member opens to hear a peer's messages; opened again whenever it ends, for ever. */
+/** Opens a stream to receive a peer's messages, and reopens it whenever it closes, until `close` is called. */
 export class StreamReader {
   readonly #options: StreamReaderOptions;
   #attempt: Attempt | undefined;
@@ -60,17 +60,17 @@ export class StreamReader {
     this.#queueDial();
   }
 
-  /** Whether something has come since a moment. */
+  /** Checks whether anything has arrived after the given monotonic time. */
   hasReceivedSince(ms: number): boolean {
     return this.#attempt !== undefined && this.#attempt.lastReceivedMs > ms;
   }
 
-  /** Its deadline begins anew. */
+  /** Restarts the read deadline after a process pause. */
   afterPause(): void {
     if (this.#attempt) this.#attempt.lastReceivedMs = this.#options.clock.monotonicMs();
   }
 
-  /** Gives up a stream that has gone silent. */
+  /** Closes the stream if it has been silent for too long. */
   checkDeadline(): void {
     const attempt = this.#attempt;
     if (attempt && this.#options.clock.monotonicMs() - attempt.lastReceivedMs > SILENCE_DEADLINE_MS)
@@ -103,7 +103,7 @@ export class StreamReader {
         headers: { ...raftHeaders(identity), ...dataCheck.headersFor(peerId), "X-Raft-To": hexId(peerId) },
       });
     } catch (error) {
-      // Certificates that cannot be read now may be there the next time.
+      // Retry, because certificates that cannot be read now may be available later.
       this.#retry(url, (error as Error).message);
       dialBackoff.onFailure();
       return;
@@ -122,10 +122,10 @@ export class StreamReader {
   #onResponse(attempt: Attempt, response: IncomingMessage): void {
     attempt.lastReceivedMs = this.#options.clock.monotonicMs();
     attempt.hasResponse = true;
-    // Errors of a response also end it; "close" tells.
+    // An error also closes the response, and the "close" handler deals with it.
     response.on("error", () => undefined);
     const { dataCheck, peerId, dialBackoff } = this.#options;
-    // Before the gate lets messages go that the answer may show to be out of date.
+    // Check before the backoff releases queued messages, because the response may show that they are outdated.
     const mismatch = this.#checkResponse(response);
     if (response.statusCode === 200 && !mismatch) dataCheck.recordPeer(peerId, response.headers);
     dialBackoff.onResponse();
@@ -136,11 +136,11 @@ export class StreamReader {
     else this.#readStream(attempt, response);
   }
 
-  /** Passes on what a member of this cluster says of this member and of its own data. */
+  /** Checks a response from a member of this cluster for a removal report or a data mismatch, and reports either. */
   #checkResponse({ statusCode, headers }: IncomingMessage): DataMismatch | undefined {
     const { identity, dataCheck, peerId, onRemoved, onDataMismatch } = this.#options;
     if (getHeader(headers, "x-etcd-cluster-id") !== hexId(identity.clusterId)) return undefined;
-    // Whether that is so, others have to say, too.
+    // This is only one peer's report. `RemovalReports` decides whether to believe it.
     if (statusCode === 410) onRemoved();
     const mismatch = statusCode === DUPLICATE_PROCESS_STATUS ? "duplicate-self" : dataCheck.checkPeer(peerId, headers);
     if (mismatch) onDataMismatch(mismatch);
@@ -188,9 +188,9 @@ export class StreamReader {
     const { end } = attempt;
     end?.(reason);
     if (end) this.#options.onEnded();
-    // A stream that was up says nothing about the URL.
+    // The failure of an established stream does not mean that the URL is unreachable.
     this.#retry(end ? undefined : attempt.url, reason);
-    // The other stream may be next, and is to see which URL failed.
+    // Do this last, because the other stream may dial next and must see which URL failed.
     if (!attempt.hasResponse) this.#options.dialBackoff.onFailure(isRefused);
   }
 

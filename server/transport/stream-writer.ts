@@ -16,25 +16,28 @@ import {
 /** The two streams between members: appends in etcd's msgappv2 framing, and everything else. */
 export type StreamKind = "msgapp" | "message";
 
-/** Messages that wait for one stream (etcd's streamBufSize). */
+/** The most messages that are queued for one stream (etcd's streamBufSize). */
 export const MAX_QUEUED_MESSAGES = 4096;
-/** Bytes that wait for one stream; the message that exceeds it is the last one taken. */
+/** The limit on the bytes that are queued for one stream. The message that exceeds it is the last one accepted. */
 export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
-/** Bytes handed to the socket before it has taken the earlier ones: they are counted once it has. */
+/**
+ * The bytes that may be passed to the socket before it has written the earlier ones. Progress is visible only when a
+ * write completes.
+ */
 const SOCKET_WINDOW_BYTES = 1024 * 1024;
-/** A peer that takes nothing for so long is hung up on (etcd's connection write deadline). */
+/** The stream is closed if the peer accepts no data for this long (etcd's connection write deadline). */
 const WRITE_DEADLINE_MS = 5000;
 
 interface Connection {
   readonly response: ServerResponse;
   readonly appends: MsgAppEncoder;
-  /** The system has taken something. */
+  /** Called when the kernel has accepted data. */
   readonly onWritten: () => void;
 }
 
 /**
- * Our end of a stream that a peer has opened: messages for the peer go into the response of its request. A peer that
- * does not read holds a bounded number of messages and bytes here; what exceeds them is refused.
+ * The sending end of a stream that a peer has opened. Messages for the peer are written to the response to its request.
+ * If the peer does not read, a limited number of messages and bytes is queued, and further messages are rejected.
  */
 export class StreamWriter {
   readonly #kind: StreamKind;
@@ -43,15 +46,15 @@ export class StreamWriter {
   #connection: Connection | undefined;
   #queue: (readonly Uint8Array[])[] = [];
   #queuedBytes = 0;
-  /** The last flush has left something in the queue. */
+  /** Whether the last flush left messages in the queue. */
   #isBackedUp = false;
-  /** Since when the socket has taken nothing although it was given something. */
+  /** The time since which the socket has had pending data without making progress. */
   #busySinceMs: number | undefined;
 
   constructor(options: {
     readonly kind: StreamKind;
     readonly clock: Clock;
-    /** The peer hung up, or was hung up on; what was queued is lost. */
+    /** Called when either side has closed the stream. Queued messages are lost. */
     readonly onLost: (hadQueue: boolean) => void;
   }) {
     this.#kind = options.kind;
@@ -63,17 +66,19 @@ export class StreamWriter {
     return this.#connection !== undefined;
   }
 
-  /** Whether the system takes at once what is written; what is queued in this turn goes with it. */
+  /** Whether the socket has no pending data, so that the messages of this event-loop iteration are sent immediately. */
   get canSendNow(): boolean {
     return this.#connection?.response.writableLength === 0;
   }
 
-  /** Bytes that wait here or in the socket. */
+  /** The bytes that are queued here or in the socket. */
   get pendingBytes(): number {
     return this.#queuedBytes + (this.#connection?.response.writableLength ?? 0);
   }
 
-  /** Takes the response to a peer's request in the place of the one before. Its framing begins anew. */
+  /**
+   * Starts writing to the response to a new stream request, and closes the previous one. The framing state is reset.
+   */
   attach(response: ServerResponse): void {
     this.#drop();
     const onWritten = (): void => {
@@ -90,7 +95,7 @@ export class StreamWriter {
     response.flushHeaders();
   }
 
-  /** Queues a message for the next flush; false: there is no more room, or nobody who reads. */
+  /** Queues a message for the next flush. Returns false if the queue is full or no stream is attached. */
   push(message: Message, shared: EncodedEntries): boolean {
     if (!this.#connection) return false;
     if (this.#queue.length >= MAX_QUEUED_MESSAGES || this.#queuedBytes >= MAX_QUEUED_BYTES) return false;
@@ -101,7 +106,7 @@ export class StreamWriter {
     return true;
   }
 
-  /** Writes what is queued, at once as far as the socket takes it; returns how many bytes went out. */
+  /** Writes as much of the queue as the socket's window allows. Returns the number of bytes written. */
   flush(): number {
     if (!this.#connection) return 0;
     const { response, onWritten } = this.#connection;
@@ -116,9 +121,9 @@ export class StreamWriter {
     return written;
   }
 
-  /** Tells the peer that this end lives; to be called each LINK_HEARTBEAT_MS. */
+  /** Sends a link heartbeat to keep the stream alive. Call it every LINK_HEARTBEAT_MS. */
   heartbeat(applied: Index): void {
-    // Bytes under way are a sign of life as well.
+    // Pending data also shows the peer that the stream is alive.
     if (!this.#connection || this.#connection.response.writableLength > 0) return;
     const { response, onWritten } = this.#connection;
     const frame = this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : encodeLinkHeartbeat(applied);
@@ -126,12 +131,12 @@ export class StreamWriter {
     this.#trackBusy(response);
   }
 
-  /** Its deadline begins anew. */
+  /** Restarts the write deadline after a process pause. */
   afterPause(): void {
     if (this.#busySinceMs !== undefined) this.#busySinceMs = this.#clock.monotonicMs();
   }
 
-  /** Hangs up on a peer that has not read for too long. */
+  /** Closes the stream if the peer has not read for too long. */
   checkDeadline(): void {
     if (this.#busySinceMs !== undefined && this.#clock.monotonicMs() - this.#busySinceMs > WRITE_DEADLINE_MS)
       this.#drop();
@@ -154,7 +159,7 @@ export class StreamWriter {
     this.#onLost(hadQueue);
   }
 
-  /** The next frames, up to the size of the window. */
+  /** Removes the next frames from the queue, up to the size of the window. */
   #takeBatch(): Chunk {
     const parts: Uint8Array[] = [];
     let count = 0;

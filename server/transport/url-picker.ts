@@ -1,6 +1,6 @@
 import { must } from "../base/assert.ts";
 
-/** Which of a peer's URLs to use: the one that worked last; a failure moves on to the next. */
+/** Picks one of a peer's URLs. It keeps using that URL until it fails, and then moves to the next. */
 export class UrlPicker {
   #urls: readonly string[];
   #picked = 0;
@@ -17,7 +17,7 @@ export class UrlPicker {
     return must(this.#urls[this.#picked], "a peer has at least one URL");
   }
 
-  /** Two that fail at once on the same URL move on by one. */
+  /** Moves to the next URL. Concurrent failures on the same URL advance it only once. */
   markUnreachable(url: string): void {
     if (url === this.#urls[this.#picked]) this.#picked = (this.#picked + 1) % this.#urls.length;
   }

@@ -4,10 +4,13 @@ import type { DataMismatch } from "../../ports/peer-handlers.ts";
 import { getHeader, parseHexId } from "../network-identity.ts";
 import { PeerProcessCheck, type PeerProcessCheckOptions } from "./peer-process-check.ts";
 
-/** Which logs the other members have; a founder that comes with another one has lost its disk. */
+/**
+ * The recorded log IDs and applied indexes of the other members. An initial member that returns with another log ID has
+ * lost its disk.
+ */
 export interface PeerLogs {
   logId(member: NodeId): string | undefined;
-  /** The one that it founded the cluster with, if that is known. */
+  /** Returns the ID of the log with which the member bootstrapped the cluster, if it is known. */
   bootstrapLogId(member: NodeId): string | undefined;
   recordLogId(member: NodeId, log: string, isBootstrapLog: boolean): void;
   appliedIndex(member: NodeId): Index;
@@ -16,31 +19,41 @@ export interface PeerLogs {
 
 export interface PeerDataCheckOptions extends PeerProcessCheckOptions {
   readonly selfId: NodeId;
-  /** What this member's log began after; undefined if it joined a running cluster, or if that is not known. */
+  /**
+   * The data that this member's log began with. Undefined if the member joined a running cluster, or if the origin is
+   * unknown.
+   */
   readonly dataOrigin?: string | undefined;
-  /** Tells this member's log from that which it may have had on another disk: 64 bits, hexadecimal. */
+  /**
+   * This member's log ID, as 64 bits in hexadecimal. It distinguishes the log from one that the member may have had on
+   * another disk.
+   */
   readonly logId?: string | undefined;
   readonly logs?: PeerLogs | undefined;
-  /** Whether this member knows a leader, so that its cluster works. */
+  /** Checks whether this member knows a leader, which shows that its cluster works. */
   readonly hasLeader: () => boolean;
   readonly onRejoined: (member: NodeId) => void;
   readonly isKnown: (id: NodeId) => boolean;
 }
 
-/** Ours alone: in requests to raft endpoints and in the answers. A log is named with its member: another one may answer at a URL. */
+/**
+ * Kvorum's own headers, in requests to Raft endpoints and in their responses. A log ID is sent together with its member
+ * ID, because a different member may respond at a URL.
+ */
 const ORIGIN = "X-Kvorum-Data-Origin";
 const LOG = "X-Kvorum-Log";
-/** Which log the sender knows of whom it talks to. */
+/** The log ID that the sender has recorded for the recipient. */
 const KNOWN_LOG = "X-Kvorum-Known-Log";
-/** The one that that member founded the cluster with. */
+/** The ID of the log with which the recipient bootstrapped the cluster. */
 const FIRST_LOG = "X-Kvorum-First-Log";
-/** How far that member had applied its log, on whichever disk. */
+/** The applied index that the sender has recorded for the recipient, on any of its disks. */
 const KNOWN_APPLIED = "X-Kvorum-Known-Applied";
 const HAS_LEADER = "X-Kvorum-Is-Led";
 
 /**
- * Members compare their data before raft hears of each other. A founder begins with the same entries each time, so raft cannot tell
- * one that began after another snapshot, or that has forgotten on a new disk what it promised.
+ * Compares this member's data with a peer's before Raft receives the peer's messages. An initial member writes the same
+ * first entries at every bootstrap. Raft therefore cannot detect one that was restored from another snapshot, or one
+ * that has a new disk and has forgotten its votes and acknowledgements.
  */
 export class PeerDataCheck {
   readonly processes: PeerProcessCheck;
@@ -52,7 +65,7 @@ export class PeerDataCheck {
     this.processes = new PeerProcessCheck(options);
   }
 
-  /** What this member says of its data to a peer. */
+  /** Returns the headers that describe this member's data to a peer. */
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
     const { selfId, dataOrigin, logId, logs, hasLeader } = this.#options;
     const knownLog = peer === undefined ? undefined : logs?.logId(peer);
@@ -78,7 +91,8 @@ export class PeerDataCheck {
     const { selfId, dataOrigin, logId, logs } = this.#options;
     const peerOrigin = getHeader(headers, ORIGIN);
     if (peerOrigin !== undefined && dataOrigin !== undefined && peerOrigin !== dataOrigin) return "origin";
-    // A founder's first disk may come back after a start without it: then it is an older copy.
+    // An initial member's original disk may return after a start without it. That counts as an older copy, not as a
+    // lost disk.
     const recordedLog = parseLogHeader(headers, KNOWN_LOG);
     const isLogUnrecorded = logId !== undefined && recordedLog?.member === selfId && recordedLog.log !== logId;
     if (isLogUnrecorded && dataOrigin !== undefined && (getHeader(headers, FIRST_LOG) ?? logId) !== logId)
@@ -90,7 +104,7 @@ export class PeerDataCheck {
     return isLogUnrecorded ? "rejoin-pending" : undefined;
   }
 
-  /** The same for a peer of this cluster, whose log is then compared with this member's. */
+  /** Runs `findMismatch` for a peer of this cluster, and then compares that peer's log with this member's. */
   checkPeer(peer: NodeId, headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, comparison, isKnown } = this.#options;
     const mismatch = this.findMismatch(headers);
@@ -105,12 +119,12 @@ export class PeerDataCheck {
     this.#options.logs?.recordAppliedIndex(member, applied);
   }
 
-  /** Whether a member was last heard without these headers. */
+  /** Checks whether a member's latest headers lacked a log ID, which identifies it as etcd. */
   isEtcd(member: NodeId): boolean {
     return this.#etcdMembers.has(member);
   }
 
-  /** Remembers the log of a member that may be heard. */
+  /** Records the log ID of an accepted peer, and whether it is etcd. */
   recordPeer(member: NodeId, headers: IncomingHttpHeaders): void {
     const { logs, onRejoined, onEntriesLost } = this.#options;
     const peerLog = parseLogHeader(headers, LOG);

@@ -4,27 +4,36 @@ import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
 import { getHeader, parseHexId } from "../network-identity.ts";
 
 const INCARNATION = "X-Kvorum-Incarnation";
-/** The numbers of a `LogEnd`. */
+/** The numeric fields of a `LogEnd`, separated by spaces. */
 const LOG_END = "X-Kvorum-Log-End";
 const VOTERS = "X-Kvorum-Voters";
-/** The incarnation whose log the sender's contradicts: only the longer of two logs can show that. */
+/**
+ * The incarnation whose log has diverged from the sender's. It must be sent, because only the member with the longer
+ * log can detect that.
+ */
 const CONTRADICTED = "X-Kvorum-Contradicted";
 
-/** The HTTP status for a twin. */
+/** The HTTP status with which a duplicate process is rejected. */
 export const DUPLICATE_PROCESS_STATUS = 409;
 
 export interface PeerProcessCheckOptions {
-  /** Random: tells this process from every other one, also one that runs on a copy of its data dir. */
+  /**
+   * A random ID that distinguishes this process from all others, including one that runs on a copy of its data
+   * directory.
+   */
   readonly incarnation: string;
   readonly comparison: LogComparison;
-  /** What waits for a member was written for a log that it has no more. */
+  /** Called when a member has lost entries. The messages that are queued for it assume its earlier log. */
   readonly onEntriesLost: (member: NodeId) => void;
 }
 
-/** Which process stands for each of the other members. A new one may run on a copy of the data dir, so its log is looked at. */
+/**
+ * Tracks which process is running as each of the other members. A new process may run on a copy of the data directory,
+ * so its log is compared with this member's.
+ */
 export class PeerProcessCheck {
   readonly #options: PeerProcessCheckOptions;
-  /** Those that are being heard at the members' own URLs. */
+  /** The incarnations that currently respond at the members' own peer URLs. */
   readonly #responders = new Map<NodeId, string | undefined>();
   readonly #compared = new Map<NodeId, string>();
   readonly #contradicted = new Map<NodeId, string>();
@@ -45,7 +54,10 @@ export class PeerProcessCheck {
     };
   }
 
-  /** The sender of these headers answers at a member's URLs, until the returned function is called. */
+  /**
+   * Records the sender of these headers as the process that responds at a member's peer URLs, until the returned
+   * function is called.
+   */
   trackResponder(member: NodeId, headers: IncomingHttpHeaders): () => void {
     this.#responders.set(member, getHeader(headers, INCARNATION));
     return () => {
@@ -53,13 +65,18 @@ export class PeerProcessCheck {
     };
   }
 
-  /** Whether a caller is another process than the one that answers at its member's URLs: both would acknowledge and vote as one. */
+  /**
+   * Checks whether a request comes from a process other than the one that responds at the member's peer URLs. Both
+   * would acknowledge entries and vote under one ID.
+   */
   isDuplicate(member: NodeId, headers: IncomingHttpHeaders): boolean {
     const responder = this.#responders.get(member);
     return responder !== undefined && responder !== getHeader(headers, INCARNATION);
   }
 
-  /** Compares logs with a member that has sent these headers; false if the two are of different histories. */
+  /**
+   * Compares this member's log with the one that the headers describe. Returns false if their histories have diverged.
+   */
   compareLogs(member: NodeId, headers: IncomingHttpHeaders): boolean {
     const { incarnation, comparison, onEntriesLost } = this.#options;
     const peerIncarnation = getHeader(headers, INCARNATION);
@@ -68,7 +85,8 @@ export class PeerProcessCheck {
     if (comparison.contradicts(end)) this.#contradicted.set(member, peerIncarnation);
     if (this.#contradicted.get(member) === peerIncarnation || getHeader(headers, CONTRADICTED) === incarnation)
       return false;
-    // Later headers may be older than acknowledgements that have overtaken them.
+    // Check for lost entries only at first contact. Later headers may be older than acknowledgements that have
+    // overtaken them.
     if (this.#compared.get(member) !== peerIncarnation && comparison.onFirstContact(member, end)) onEntriesLost(member);
     this.#compared.set(member, peerIncarnation);
     return true;
