@@ -4,23 +4,26 @@ import type { Node } from "../node/node.ts";
 import type { TokenSigner } from "../ports/token-signer.ts";
 import type { CallContext } from "../rpc/service.ts";
 
-/** Which tokens this member gives out and takes (etcd's --auth-token). */
+/** The kind of token that this member issues and accepts (etcd's --auth-token). */
 export type TokenScheme =
   { readonly kind: "none" } | { readonly kind: "simple" } | { readonly kind: "signed"; readonly signer: TokenSigner };
 
 export interface AccessOptions {
   readonly node: Node;
   readonly tokens: TokenScheme;
-  /** Whether the common name of a client's certificate says who it is (etcd's --client-cert-auth). */
+  /** Whether the common name in a client's certificate identifies the user (etcd's --client-cert-auth). */
   readonly trustsCertificates: boolean;
 }
 
-/** Where a token may be: gRPC clients send the first, HTTP clients the second. */
+/** The metadata keys that may hold a token. gRPC clients send the first, and HTTP clients the second. */
 const TOKEN_KEYS = ["token", "authorization"] as const;
-/** Set by HTTP proxies, whose certificate is not the user's. */
+/** Set by HTTP proxies. A proxy's certificate does not identify the user. */
 const PROXY_KEY = "grpcgateway-accept";
 
-/** Who calls, and whether it may: the services ask here before they do anything. Nobody is asked while auth is off. */
+/**
+ * Authenticates callers and checks their permissions. The services call it before they do any work. All checks pass
+ * while auth is disabled.
+ */
 export class Access {
   readonly #options: AccessOptions;
 
@@ -28,7 +31,7 @@ export class Access {
     this.#options = options;
   }
 
-  /** One look, so that calls cost nothing more while auth is off. */
+  /** Whether auth is enabled. The check is cheap, so that calls have no further overhead while auth is disabled. */
   get isEnabled(): boolean {
     return this.#options.node.machine.auth.isEnabled;
   }
@@ -37,7 +40,10 @@ export class Access {
     return this.#options.tokens;
   }
 
-  /** Who calls, by its token or else by its certificate; NOBODY if it does not say. Fault: invalid-auth-token. */
+  /**
+   * Identifies the caller by its token, or else by its certificate. Returns `ANONYMOUS_CALLER` if the call has no
+   * credentials. Fault: invalid-auth-token.
+   */
   caller(call: CallContext): Caller | Promise<Caller> {
     if (!this.isEnabled) return ANONYMOUS_CALLER;
     for (const key of TOKEN_KEYS) {
@@ -47,14 +53,20 @@ export class Access {
     return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
   }
 
-  /** Lets everybody pass who says who it is. Faults: invalid-auth-token, user-empty. */
+  /**
+   * Returns the authenticated caller, or throws if auth is enabled and the call has no credentials. Faults:
+   * invalid-auth-token, user-empty.
+   */
   async requireCaller(call: CallContext): Promise<Caller> {
     const caller = await this.caller(call);
     if (caller === ANONYMOUS_CALLER && this.isEnabled) throw new DomainError("user-empty");
     return caller;
   }
 
-  /** Lets root's role pass. Faults: invalid-auth-token, user-empty, user-not-found, permission-denied. */
+  /**
+   * Throws unless the caller has the root role. Faults: invalid-auth-token, user-empty, user-not-found,
+   * permission-denied.
+   */
   async requireAdmin(call: CallContext): Promise<void> {
     if (!this.isEnabled) return;
     const caller = await this.caller(call);
@@ -62,8 +74,9 @@ export class Access {
   }
 
   /**
-   * Reads for somebody who may: `check` throws if not, `read` is done at once afterwards. If users or roles have changed
-   * before it is done, the permission is too old. Faults besides: invalid-auth-token, auth-old-revision.
+   * Runs a read with a permission check. `check` throws if the caller lacks permission, and `read` starts immediately
+   * after it. If users or roles change before the read finishes, the check is stale and the call fails. Additional
+   * faults: invalid-auth-token, auth-old-revision.
    */
   async authorizedRead<T>(call: CallContext, check: (caller: Caller) => void, read: () => T | Promise<T>): Promise<T> {
     const caller = await this.caller(call);
@@ -104,8 +117,8 @@ export class Access {
 }
 
 /**
- * A header that was sent twice arrives as one, its values joined by commas, which no token has. The Python client etcd3 sends
- * its token twice; etcd looks at the first.
+ * Returns the first value of a header. A header that was sent twice arrives with its values joined by commas, and a
+ * token never contains a comma. The Python client etcd3 sends its token twice, and etcd uses the first.
  */
 function firstHeaderValue(values: string): string {
   const comma = values.indexOf(",");

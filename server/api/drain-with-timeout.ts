@@ -2,12 +2,12 @@ import { DomainError } from "../base/domain-error.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { StreamCall } from "../rpc/service.ts";
 
-/** How long a client may take nothing of an answer for which the store is held as it was. */
+/** How long a client may stop reading a response that pins an old state of the store. */
 const MAX_STALL_SECONDS = 30;
 
 /**
- * Waits until the client takes more. One that takes nothing for `MAX_STALL_SECONDS` is ended; they are counted one by one,
- * so that a time in which this process did not run is not held against it. Fault: deadline-exceeded.
+ * Waits until the client reads more. Throws deadline-exceeded if it reads nothing for `MAX_STALL_SECONDS`. The seconds
+ * are counted one by one, so that a pause of this process does not count against the client.
  */
 export async function drainWithTimeout(call: Pick<StreamCall<never, never>, "drained">, clock: Clock): Promise<void> {
   const stalled = Promise.withResolvers<never>();

@@ -3,7 +3,7 @@ import { WireResponse } from "../mvcc/wire-response.ts";
 import type { Node } from "../node/node.ts";
 import type { RequestContext } from "../replica/proposals.ts";
 
-/** A header as most answers have it: who answers, in which term, at which revision of the store. */
+/** Returns the standard response header: the cluster and member IDs, the Raft term and the store revision. */
 export function headerOf(node: Node, revision = node.machine.mvcc.currentRevision): ResponseHeader {
   return {
     $typeName: "etcdserverpb.ResponseHeader",
@@ -14,7 +14,7 @@ export function headerOf(node: Node, revision = node.machine.mvcc.currentRevisio
   };
 }
 
-/** Completes an answer: its header, and its form on the wire, with pauses if it is a large one. */
+/** Completes a response's header. If the response is a `WireAnswer`, also encodes it, in time slices if it is large. */
 export function finalizeResponse<T extends { header?: ResponseHeader | undefined }>(
   node: Node,
   response: T,
@@ -26,7 +26,7 @@ export function finalizeResponse<T extends { header?: ResponseHeader | undefined
   return encoding instanceof Promise ? encoding.then(() => withHeader) : withHeader;
 }
 
-/** Completes the header of an answer that the state machine made: it knows only the revision. */
+/** Completes the header of a response from the state machine, which sets only the revision. */
 export function completeHeader<T extends { header?: ResponseHeader | undefined }>(node: Node, response: T): T {
   const { header } = response;
   if (!header) {

@@ -3,15 +3,15 @@ import type { Node } from "../node/node.ts";
 import type { StreamCall } from "../rpc/service.ts";
 import { WrappedStream } from "./wrapped-stream.ts";
 
-/** How long a stream that asked for a leader goes on without one, in election timeouts (etcd's v3rpc interceptor). */
+/** How long a stream that requires a leader stays open without one, in election timeouts (etcd's v3rpc interceptor). */
 const LEADERLESS_ELECTIONS = 3;
 
-/** What is asked of a node to know how long it has been without a leader. */
+/** The parts of a node that are needed to determine how long it has been without a leader. */
 export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
 
 /**
- * A stream that ends with its client, or with the fault no-leader once there has been no leader for too long. Whoever
- * handles it sees a call that was cancelled: its requests end, and what waits for the client stops waiting.
+ * Wraps a stream so that it fails with no-leader once the member has had no leader for too long. To the handler, this
+ * looks like a cancellation by the client: the requests end, and waits for the client return.
  */
 export class LeaderBoundCall extends WrappedStream {
   readonly requests: AsyncIterable<unknown>;
@@ -24,7 +24,7 @@ export class LeaderBoundCall extends WrappedStream {
   constructor(node: LeaderSource, call: StreamCall<unknown, unknown>) {
     super(call);
     this.requests = this.#readUntilLeaderLost(call.requests);
-    // Whoever awaits it hears of it; that nobody does any more is no bug.
+    // Code that awaits the promise still gets the rejection. It is not a bug if nothing awaits it.
     this.#lost.promise.catch(() => undefined);
     const { tickMs, electionTicks } = node.config;
     const electionMs = tickMs * electionTicks;
@@ -35,7 +35,7 @@ export class LeaderBoundCall extends WrappedStream {
     });
   }
 
-  /** Rejects with no-leader. */
+  /** Rejects with no-leader once there has been no leader for too long. */
   get lost(): Promise<never> {
     return this.#lost.promise;
   }
@@ -44,7 +44,7 @@ export class LeaderBoundCall extends WrappedStream {
     return this.#isLost || super.isCancelled;
   }
 
-  /** The stream has ended: nobody needs to look for a leader any more. */
+  /** Stops checking for a leader. Call it when the stream has finished. */
   release(): void {
     this.#timer.cancel();
   }
@@ -77,7 +77,10 @@ export class LeaderBoundCall extends WrappedStream {
     for (const run of this.#onCancelled) run();
   }
 
-  /** One promise for each request: racing them against one that lives as long as the stream would keep them all. */
+  /**
+   * Yields requests until the leader is lost. Each request gets its own promise, because racing them against a promise
+   * that lives as long as the stream would retain them all in memory.
+   */
   async *#readUntilLeaderLost(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
     const iterator = requests[Symbol.asyncIterator]();
     while (!this.#isLost) {

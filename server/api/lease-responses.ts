@@ -14,10 +14,10 @@ import { lengthDelimitedSize, numberFieldSize, type WireWriter } from "../proto/
 
 const HEADER = 0x0a;
 const TAG = { leases: 0x12, leaseId: 0x08, id: 0x10, ttl: 0x18, grantedTtl: 0x20, keys: 0x2a } as const;
-/** Leases read or written between two pauses. */
+/** The number of leases that are read or written in one time slice. */
 export const SLICE_LEASES = 5000;
 
-/** The answer that names all leases, of which there may be hundreds of thousands. */
+/** The LeaseLeases response. It lists all leases, of which there may be hundreds of thousands. */
 export class LeaseListWireResponse extends WireResponse implements LeaseLeasesResponse {
   readonly $typeName = "etcdserverpb.LeaseLeasesResponse";
   readonly header: ResponseHeader;
@@ -56,7 +56,7 @@ export class LeaseListWireResponse extends WireResponse implements LeaseLeasesRe
   }
 }
 
-/** What is known of a lease, with all of its keys. */
+/** The LeaseTimeToLive response, with a lease's TTLs and its attached keys. */
 export class LeaseKeysWireResponse extends WireResponse implements LeaseTimeToLiveResponse {
   readonly $typeName = "etcdserverpb.LeaseTimeToLiveResponse";
   readonly header: ResponseHeader;

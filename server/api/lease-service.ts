@@ -22,15 +22,15 @@ import { finalizeResponse, headerOf } from "./header.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";
 
-/** Ids are positive int64 when we choose them. */
+/** Lease IDs that the server chooses are positive int64 values. */
 const MAX_POSITIVE_INT64 = (1n << 63n) - 1n;
 
-/** The Lease service. */
+/** etcd's Lease service: grants, revokes, renews and lists leases. */
 export function leaseService(node: Node, access: Access, nextId: () => bigint): Implementation<typeof Lease> {
   return {
     leaseGrant(request, call) {
       refuseOnLearner(node);
-      // The id is chosen before the proposal: applying must be the same on every member.
+      // The ID is chosen before the proposal, because applying must give the same result on every member.
       if (request.ID === 0n) request.ID = nextId() & MAX_POSITIVE_INT64;
       return write<LeaseGrantResponse>(node, access, call, { leaseGrant: request });
     },
@@ -64,7 +64,7 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
   };
 }
 
-/** All leases; refuses who may not read the keys of each. */
+/** Lists all leases. Throws unless the caller may read the keys of every lease. */
 function* listLeases(node: Node, caller: Caller): Fetching<LeaseListWireResponse> {
   const ids: LeaseId[] = [];
   for (const { id } of yield* node.machine.lessor.list()) {
@@ -77,7 +77,7 @@ function* listLeases(node: Node, caller: Caller): Fetching<LeaseListWireResponse
   return response;
 }
 
-/** Answers in the order of the requests; an unknown lease has TTL 0. */
+/** Renews leases and responds in the order of the requests. An unknown lease gets TTL 0. */
 async function keepAlive(
   node: Node,
   access: Access,
@@ -86,7 +86,8 @@ async function keepAlive(
   refuseOnLearner(node);
   for await (const { ID } of call.requests) {
     let ttl = 0;
-    // Of before the renewal: a lease that is gone at a revision was not renewed after it.
+    // Build the header before the renewal, so that a lease that is gone at some revision is never reported as renewed
+    // after that revision.
     const header = headerOf(node);
     if (access.isEnabled)
       await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
@@ -100,7 +101,9 @@ async function keepAlive(
   }
 }
 
-/** Checks a caller's right to a lease's keys, but not to those of a large write that is half done. */
+/**
+ * Checks a caller's permission for a lease's keys. If a large write is partly applied, waits for it to finish first.
+ */
 function* checkLeasePermission(
   node: Node,
   check: typeof checkLeaseReadable,

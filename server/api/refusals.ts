@@ -2,12 +2,12 @@ import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
 import { AlarmType } from "../proto/gen/rpc_pb.js";
 
-/** A learner answers serializable reads only. */
+/** Throws if this member is a learner, unless the request is a serializable read. */
 export function refuseOnLearner(node: Node, isSerializableRead = false): void {
   if (!isSerializableRead && node.isLearner) throw new DomainError("not-supported-for-learner");
 }
 
-/** With the CORRUPT alarm nothing is served (etcd's corrupt applier). */
+/** Throws while a CORRUPT alarm is active, so that no data is served (etcd's corrupt applier). */
 export function refuseIfCorrupt(node: Node): void {
   if (node.machine.alarms.has(AlarmType.CORRUPT)) throw new DomainError("corrupt");
 }

@@ -4,8 +4,9 @@ import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../rpc
 import { LeaderBoundCall, type LeaderSource } from "./leader-bound-call.ts";
 
 /**
- * Refuses calls that ask for a leader (clientv3's WithRequireLeader) while there is none, and ends their streams when the
- * leader is lost in the middle: whoever waits for nothing better tries another member (etcd's v3rpc interceptor).
+ * Rejects calls that require a leader (clientv3's WithRequireLeader) while there is none, and cancels their streams if
+ * the leader is lost later. The client can then try another member instead of waiting in vain (etcd's v3rpc
+ * interceptor).
  */
 export function requireLeader(node: LeaderSource, methods: readonly BoundMethod[]): readonly BoundMethod[] {
   return methods.map((method) => {
@@ -44,7 +45,7 @@ async function runWhileLeaderExists(
   }
 }
 
-/** Whether the client has asked for a leader. */
+/** Checks whether the client requires a leader for this call. */
 function needsLeader(call: CallContext): boolean {
   return call.metadata("hasleader") === "true";
 }

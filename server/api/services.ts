@@ -45,19 +45,19 @@ export interface ServiceLimits {
   readonly maxTxnOps: number;
   readonly watchFragmentBytes: number;
   readonly watchProgressIntervalMs: number;
-  /** Whether clients are sent away while the member defragments (feature StopGRPCServiceOnDefrag). */
+  /** Whether the health service reports NOT_SERVING while the member defragments (feature StopGRPCServiceOnDefrag). */
   readonly stopsOnDefragment: boolean;
 }
 
-/** How users prove who they are. */
+/** The settings for authenticating users. */
 export interface ServiceAuth {
   readonly hasher: PasswordHasher;
   readonly tokens: TokenScheme;
-  /** Whether the common name of a client's certificate says who it is. */
+  /** Whether the common name in a client's certificate identifies the user. */
   readonly trustsCertificates: boolean;
 }
 
-/** Every service that a member offers to clients. */
+/** Returns the methods of every service that a member offers to clients. */
 export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceAuth): readonly BoundMethod[] {
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });

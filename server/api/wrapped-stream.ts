@@ -1,7 +1,7 @@
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import type { StreamCall } from "../rpc/service.ts";
 
-/** A stream that stands before another one and passes on whatever it does not override. */
+/** A base class for stream wrappers. It forwards everything that a subclass does not override to the wrapped stream. */
 export abstract class WrappedStream implements StreamCall<unknown, unknown> {
   abstract readonly requests: AsyncIterable<unknown>;
   readonly #call: StreamCall<unknown, unknown>;

@@ -42,7 +42,9 @@ export async function writeAs<T extends ResponseMessage>(
   return finalizeResponse(node, (resolved instanceof Promise ? await resolved : resolved) as T, appliedContext);
 }
 
-/** The request context of a write that has been applied. Its response is owed, so it never waits for memory. */
+/**
+ * The request context of a write that has been applied. Its response must be delivered, so it never waits for memory.
+ */
 class AppliedWriteContext implements RequestContext {
   readonly isDone = true;
   readonly #context: RequestContext;

@@ -1,4 +1,7 @@
-/** What a transport knows of a unary call when it ends. It fills in each part as the call gets that far. */
+/**
+ * The details of a unary call, complete when the call finishes. The transport fills in each field as the call
+ * progresses.
+ */
 export class CallRecord {
   /** The client's address and port. */
   readonly remote: string;

@@ -2,8 +2,8 @@ import { DomainError, type Fault } from "../base/domain-error.ts";
 import { Code, RpcError, type Status } from "./status.ts";
 
 /**
- * Every fault has exactly one wire form; the compiler refuses a missing row.
- * Go clients compare the texts, so they are etcd's to the letter (rpctypes of 3.6.16).
+ * Maps every fault to its gRPC status code and message. The compiler rejects a missing row. Go clients compare the
+ * messages, so they match etcd's exactly (rpctypes of 3.6.16).
  */
 export const faultStatus = {
   "empty-key": [Code.INVALID_ARGUMENT, "etcdserver: key is not provided"],
@@ -38,10 +38,10 @@ export const faultStatus = {
   "too-many-learners": [Code.FAILED_PRECONDITION, "etcdserver: too many learner members in cluster"],
   "cluster-id-mismatch": [Code.FAILED_PRECONDITION, "etcdserver: cluster ID mismatch"],
   "request-too-large": [Code.INVALID_ARGUMENT, "etcdserver: request is too large"],
-  // The words of grpc-go, which sends 2 GiB at most.
+  // The message is that of grpc-go, which sends at most 2 GiB.
   "response-too-large": [Code.RESOURCE_EXHAUSTED, "grpc: trying to send message larger than max"],
   "deletion-too-large": [Code.RESOURCE_EXHAUSTED, "etcdserver: deletion is too large"],
-  // etcd's own table lists it under a client-side error by mistake, so it goes out as Unknown.
+  // etcd's own table lists this under a client-side error by mistake, so it is returned as Unknown.
   "too-many-requests": [Code.UNKNOWN, "etcdserver: too many requests"],
   "root-user-not-exist": [Code.FAILED_PRECONDITION, "etcdserver: root user does not exist"],
   "root-role-not-exist": [Code.FAILED_PRECONDITION, "etcdserver: root user does not have root role"],
@@ -52,7 +52,7 @@ export const faultStatus = {
   "role-not-found": [Code.FAILED_PRECONDITION, "etcdserver: role name not found"],
   "role-empty": [Code.INVALID_ARGUMENT, "etcdserver: role name is empty"],
   "auth-failed": [Code.INVALID_ARGUMENT, "etcdserver: authentication failed, invalid user ID or password"],
-  // Not in etcd's table, so the text is that of its auth store and the code Unknown.
+  // This error is not in etcd's table, so the message is that of etcd's auth store and the code is Unknown.
   "no-password-user": [Code.UNKNOWN, "auth: authentication failed, password was given for no password user"],
   "permission-not-given": [Code.INVALID_ARGUMENT, "etcdserver: permission not given"],
   "permission-denied": [Code.PERMISSION_DENIED, "etcdserver: permission denied"],
@@ -88,7 +88,7 @@ export const faultStatus = {
   "downgrade-in-process": [Code.FAILED_PRECONDITION, "etcdserver: cluster has a downgrade job in progress"],
   "no-inflight-downgrade": [Code.FAILED_PRECONDITION, "etcdserver: no inflight downgrade job"],
   "cluster-version-unavailable": [Code.FAILED_PRECONDITION, "etcdserver: cluster version not found during downgrade"],
-  // Ours: etcd ends where this happens.
+  // Specific to Kvorum. etcd crashes in this situation.
   "not-applied": [
     Code.INTERNAL,
     "kvorum: the request cannot be applied because of a bug and has changed " +
@@ -96,7 +96,7 @@ export const faultStatus = {
   ],
 } as const satisfies Record<Fault, readonly [Code, string]>;
 
-/** What the wire says about an error; undefined when it is a bug rather than an outcome. */
+/** Returns the gRPC status for an error, or undefined if the error is a bug rather than an expected outcome. */
 export function statusOf(error: unknown): Status | undefined {
   if (error instanceof DomainError) {
     const [code, message] = faultStatus[error.fault];

@@ -8,32 +8,41 @@ import { decodeRequest } from "../proto/decode-request.ts";
 import { hasTooManyObjects, scanMessage } from "../proto/message-scan.ts";
 import type { SharedEncoding } from "../proto/shared-encoding.ts";
 
-/** What a handler may know of a call, whatever transport carries it. */
+/** The information about a call that is available to a handler, independent of the transport. */
 export interface CallContext {
-  /** The value of a metadata key in lower case; the first one if there are several. */
+  /** Returns the value of a metadata key, or the first value if there are several. The key must be in lower case. */
   metadata(key: string): string | undefined;
-  /** The common name in the certificate that the client has shown and that was verified; undefined if there was none. */
+  /** Returns the common name in the client's verified certificate, or undefined if the client presented none. */
   peerCommonName(): string | undefined;
   readonly isCancelled: boolean;
-  /** Runs once if the client cancels, its deadline passes or the connection is lost; at once if it already has. */
+  /**
+   * Calls `run` once if the client cancels, the deadline passes or the connection is lost. If that has already
+   * happened, it calls `run` immediately.
+   */
   onCancelled(run: () => void): void;
-  /** The call as the memory budgets see it. Undefined if the caller bounds the memory of its responses itself. */
+  /** The call's handle for the memory budgets. Undefined if the caller bounds the memory of its responses itself. */
   readonly consumer?: ResponseConsumer | undefined;
 }
 
-/** A call that answers with any number of messages. */
+/** A call that responds with any number of messages. */
 export interface StreamCall<Request, Response> extends CallContext {
-  /** What the client sends, ending when it half-closes. One message for a server-streaming call. */
+  /** The client's messages. The iteration ends when the client half-closes. A server-streaming call has one message. */
   readonly requests: AsyncIterable<Request>;
-  /** Encodes and queues a message, which may be changed afterwards; false means that the peer is not keeping up: wait for `drained` before the next. */
+  /**
+   * Encodes and queues a message, which the caller may modify afterwards. Returns false if the client is not keeping
+   * up. In that case, wait for `drained` before sending the next message.
+   */
   send(message: Response): boolean;
-  /** Resolves when more may be sent, also when the call ends. */
+  /** Resolves when more messages may be sent, or when the call finishes. */
   drained(): Promise<void>;
 }
 
 export type UnaryHandler<Request, Response> = (request: Request, call: CallContext) => Response | Promise<Response>;
 
-/** Resolving ends the call with OK, rejecting with the error's status. */
+/**
+ * Handles a streaming call. The call finishes with OK if the promise resolves, and with the error's status if it
+ * rejects.
+ */
 export type StreamHandler<Request, Response> = (call: StreamCall<Request, Response>) => Promise<void>;
 
 type Handler<M> = M extends {
@@ -49,9 +58,9 @@ type Handler<M> = M extends {
 /** One handler for each method of a generated service. */
 export type Implementation<S> = S extends GenService<infer M> ? { readonly [K in keyof M]: Handler<M[K]> } : never;
 
-/** A request that is yet to be decoded. */
+/** A request that has not been decoded yet. */
 export interface PendingDecode {
-  /** What it will take. */
+  /** The estimated memory of the decoded request. */
   readonly decodedBytes: number;
   readonly slices: Slices<unknown>;
 }
@@ -63,16 +72,19 @@ interface MethodCodec {
   readonly input: DescMessage;
   readonly output: DescMessage;
   readonly name: string;
-  /** Throws a fault for what would take too long to decode. */
+  /** Decodes a request. Throws request-too-large if decoding would take too long. */
   readonly decode: (bytes: Uint8Array) => unknown;
-  /** The same with pauses, where a request may have thousands of parts. */
+  /** Decodes a request in time slices. Defined for methods whose requests may have thousands of sub-messages. */
   readonly decodeInSlices: ((bytes: Uint8Array) => PendingDecode) | undefined;
   readonly encode: (message: unknown) => Uint8Array;
-  /** The same bytes without a copy of what many messages share; undefined where this one shares nothing. */
+  /**
+   * Encodes to the same bytes as `encode`, without copying data that many messages share. Returns undefined if this
+   * message shares nothing.
+   */
   readonly encodeShared: ((message: unknown) => SharedEncoding | undefined) | undefined;
 }
 
-/** A method with its codec and its handler: all that a transport needs. */
+/** A method with its codec and its handler, which is all that a transport needs. */
 export type BoundMethod = MethodCodec &
   (
     | { readonly kind: "unary"; readonly handle: UnaryHandler<unknown, unknown> }
@@ -84,7 +96,9 @@ export function requestBytes({ input }: BoundMethod, wire: Uint8Array): number {
   return scanMessage(input, wire).decodedBytes;
 }
 
-/** Codecs that replace the generated ones where the profile says so, by method path. */
+/**
+ * Codecs that replace a method's generated ones where profiling shows a benefit. Overrides are keyed by method path.
+ */
 export interface CodecOverride {
   readonly decode?: (bytes: Uint8Array) => unknown;
   readonly decodeInSlices?: (bytes: Uint8Array) => Slices<unknown>;
@@ -92,7 +106,7 @@ export interface CodecOverride {
   readonly encodeShared?: (message: unknown) => SharedEncoding | undefined;
 }
 
-/** Joins a generated service with its handlers. */
+/** Binds the methods of a generated service to their handlers. */
 export function bindService<M extends GenServiceMethods>(
   service: GenService<M>,
   implementation: Implementation<GenService<M>>,

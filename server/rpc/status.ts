@@ -1,4 +1,4 @@
-/** The status codes of gRPC that etcd uses. */
+/** The gRPC status codes that etcd uses. */
 export const Code = {
   OK: 0,
   CANCELED: 1,
@@ -20,16 +20,16 @@ export const Code = {
 } as const;
 export type Code = (typeof Code)[keyof typeof Code];
 
-/** How an RPC ended, as the wire says it. */
+/** The final status of an RPC, as it is sent to the client. */
 export interface Status {
   readonly code: Code;
   readonly message: string;
 }
 
-/** How a call ends that has met a bug. */
+/** The status of a call that failed because of a bug. */
 export const INTERNAL_ERROR_STATUS: Status = { code: Code.INTERNAL, message: "internal error" };
 
-/** Ends an RPC with a status that no fault stands for. */
+/** Fails an RPC with a status that has no corresponding fault. */
 export class RpcError extends Error {
   override readonly name = "RpcError";
   readonly code: Code;

@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-/** The client of a connection with TLS. */
+/** The client of a TLS connection. */
 export interface TlsPeer {
-  /** Of the certificate that it has shown, which was verified; undefined: it has shown none. */
+  /** The common name in the client's verified certificate, or undefined if the client presented none. */
   readonly commonName: string | undefined;
 }
 
@@ -14,10 +14,11 @@ export function isSecure(socket: Socket): boolean {
 /** Reads the client's identity from its certificate, on every call. Returns undefined without TLS. */
 export function tlsPeerOf(socket: Socket): TlsPeer | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
-  // An empty object without a certificate, and null once the socket is closed, whatever the types say.
+  // Contrary to its declared type, this returns null once the socket is closed. Without a certificate it returns an
+  // empty object.
   const certificate = socket.getPeerCertificate() as { subject?: { CN?: string | readonly string[] } } | null;
   if (!certificate?.subject) return { commonName: undefined };
   const { CN } = certificate.subject;
-  // Of several names the last one counts, as in Go.
+  // If there are several common names, the last one is used, as in Go.
   return { commonName: (typeof CN === "string" ? CN : CN?.at(-1)) ?? "" };
 }

@@ -1,7 +1,8 @@
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
 
 /**
- * An alarm type's name as Go prints it. An unknown type, from another release or from a client, prints as its number.
+ * Returns an alarm type's name as Go prints it. An unknown type, from another release or from a client, prints as its
+ * number.
  */
 export function alarmName(alarm: AlarmType): string {
   return AlarmType[alarm] ?? String(alarm);

@@ -21,7 +21,7 @@ export interface AuthServiceOptions {
   readonly hasher: PasswordHasher;
 }
 
-/** Bytes of a password that bcrypt looks at; etcd refuses longer ones. */
+/** The number of password bytes that bcrypt uses. etcd rejects longer passwords. */
 const MAX_PASSWORD_BYTES = 72;
 
 /**
@@ -46,7 +46,8 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
     },
     async userAdd({ name, options, password }, call) {
       refuseOnLearner(node);
-      // Before the work, which anybody could ask for otherwise; and again when it is applied.
+      // Check before hashing, or any client could trigger that expensive work. The permission is checked again when the
+      // entry is applied.
       await access.requireAdmin(call);
       const hashedPassword = options?.noPassword ? "" : await hashPassword(hasher, password);
       return propose(call, { authUserAdd: { name, hashedPassword, ...(options && { options }) } });
@@ -71,7 +72,10 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
   };
 }
 
-/** What goes into the log instead of the password, as requests carry it: base64 of the bcrypt text. */
+/**
+ * Returns the value that is written to the log instead of the password: the base64-encoded bcrypt hash, as requests
+ * carry it.
+ */
 async function hashPassword(hasher: PasswordHasher, password: string): Promise<string> {
   if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
     throw new RpcError(Code.UNKNOWN, `bcrypt: password length exceeds ${String(MAX_PASSWORD_BYTES)} bytes`);
@@ -79,7 +83,10 @@ async function hashPassword(hasher: PasswordHasher, password: string): Promise<s
   return Buffer.from(await hasher.hash(password)).toString("base64");
 }
 
-/** The status for everybody but a caller with a bad token. It is read, so that strangers cannot fill the log. */
+/**
+ * Returns the auth status to any caller, except one with an invalid token. It is served as a read, so that
+ * unauthenticated clients cannot fill the log.
+ */
 async function readAuthStatus(node: Node, access: Access, call: CallContext): Promise<AuthStatusResponse> {
   refuseOnLearner(node);
   await awaitConsistency(

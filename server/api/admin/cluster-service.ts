@@ -36,7 +36,8 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
     async memberUpdate(request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      // etcd looks for the member first; it would take any URLs then, and fail later.
+      // etcd looks up the member first, so an unknown member is reported first. For a known member, etcd would accept
+      // any URLs and fail later.
       const isKnown = node.machine.membership.member(request.ID) !== undefined;
       if (isKnown || request.peerURLs.length > MAX_PEER_URLS) checkPeerUrls(request.peerURLs);
       await node.members.update(request.ID, request.peerURLs, call);
@@ -52,7 +53,7 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
       refuseOnLearner(node);
       await access.requireAdmin(call);
       await node.members.promote(request.ID, call);
-      // The leader has applied it; this member shows it as soon as it has, too.
+      // The leader has applied the promotion. Wait until this member has applied it too, so that the response shows it.
       await node.linearizable().catch((error: unknown) => {
         if (!(error instanceof DomainError)) throw error;
       });

@@ -12,13 +12,13 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { headerOf } from "../header.ts";
 
-/** Major, minor and patch with what may follow it, or the first two alone. */
+/** Matches major.minor.patch with optional pre-release and build suffixes, or major.minor alone. */
 const VERSION = /^(\d+)\.(\d+)(\.\d+(-[\w.-]+)?(\+[\w.-]+)?)?$/;
 
 /**
  * Handles the Downgrade RPC, which validates, enables or cancels a downgrade by one minor version. While a downgrade is
- * enabled, the cluster runs at the older version, and members of that version may replace ours (etcd server/version:
- * Manager).
+ * enabled, the cluster runs at the older version, and members of that version may replace the current ones (etcd
+ * server/version: Manager).
  */
 export async function downgrade(
   node: Node,
@@ -37,7 +37,7 @@ export async function downgrade(
   }
 }
 
-/** The answer tells the version that the cluster had when it was asked. */
+/** Validates a downgrade target. The response reports the cluster version at the time of the request. */
 async function validate(node: Node, requestedVersion: string): Promise<DowngradeResponse> {
   const target = parseVersion(requestedVersion);
   const { clusterVersion } = node.machine.membership;
@@ -55,7 +55,7 @@ async function enable(node: Node, requestedVersion: string, context: RequestCont
   return buildResponse(node, node.machine.membership.clusterVersion);
 }
 
-/** Where there is nothing to cancel etcd writes that into its log only. */
+/** Cancels the downgrade. As in etcd, having nothing to cancel is only logged, and the call succeeds. */
 async function cancel(node: Node, context: RequestContext): Promise<DowngradeResponse> {
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Downgrade"]);
   if (node.machine.membership.downgrade.isEnabled) {
@@ -74,7 +74,7 @@ async function checkTarget(node: Node, target: string): Promise<void> {
   if (job.isEnabled) throw new DomainError("downgrade-in-process");
 }
 
-/** Major and minor count. */
+/** Parses a version and returns its major.minor part. The rest is ignored. */
 function parseVersion(text: string): string {
   const [, major, minor] = VERSION.exec(text) ?? [];
   if (major === undefined || minor === undefined) throw new DomainError("wrong-downgrade-version-format");

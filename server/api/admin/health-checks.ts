@@ -16,7 +16,7 @@ export interface CheckResult {
 const HEALTHY: CheckResult = { isHealthy: true, reason: "" };
 const HEALTH_KEY = new TextEncoder().encode("health");
 
-/** The probes by name, as etcd's /livez and /readyz list them. */
+/** The names of the checks, as etcd's /livez and /readyz list them. */
 export const CHECK_NAMES = {
   livez: ["serializable_read"],
   readyz: ["data_corruption", "serializable_read", "linearizable_read", "non_learner"],
@@ -43,7 +43,10 @@ async function check(node: Node, name: CheckName): Promise<CheckResult> {
   }
 }
 
-/** Whether there is no leader, nor one within an election: who probes does not wait as long as a request does. */
+/**
+ * Checks whether the member has no leader and gets none within an election timeout of losing the last one. A probe does
+ * not wait as long as a request does.
+ */
 async function isLeaderless({ leadership, clock, config }: Node): Promise<boolean> {
   if (leadership.leader !== NO_NODE) return false;
   const sinceMs = leadership.leaderlessSinceMs ?? 0;
@@ -52,7 +55,7 @@ async function isLeaderless({ leadership, clock, config }: Node): Promise<boolea
   return leadership.leader === NO_NODE;
 }
 
-/** What /health is asked with. */
+/** The query parameters of /health. */
 interface HealthOptions {
   readonly isSerializable: boolean;
   readonly excludedAlarms: ReadonlySet<string>;

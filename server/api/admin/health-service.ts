@@ -20,7 +20,7 @@ export function healthService(serving: ServingState): Implementation<typeof Heal
     async watch(call) {
       for await (const { service } of call.requests) {
         if (service === "") return streamStatus(serving, call);
-        // It might be there one day: whoever asks for it is not sent away.
+        // The service might be registered later, so the stream stays open.
         call.send(create(HealthCheckResponseSchema, { status: ServingStatus.SERVICE_UNKNOWN }));
         return waitForCancellation(call);
       }
@@ -28,7 +28,7 @@ export function healthService(serving: ServingState): Implementation<typeof Heal
   };
 }
 
-/** Says how it is, and again whenever that changes, until the client goes. */
+/** Sends the current status, and again whenever it changes, until the client cancels the call. */
 async function streamStatus(
   serving: ServingState,
   call: StreamCall<HealthCheckRequest, HealthCheckResponse>,

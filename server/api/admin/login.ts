@@ -8,14 +8,16 @@ import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { writeAs } from "../write.ts";
 
-/** How often a login starts anew because users or roles have changed while the password was looked at. */
+/**
+ * The maximum number of attempts. A login is retried if users or roles changed while the password was being verified.
+ */
 const MAX_ATTEMPTS = 10;
 
 export interface LoginOptions {
   readonly node: Node;
   readonly access: Access;
   readonly hasher: PasswordHasher;
-  /** The random part of a simple token. */
+  /** Generates the random part of a simple token. */
   readonly newPrefix: () => string;
 }
 
@@ -35,7 +37,7 @@ export async function login(
     const revision = await verifyPassword(options, name, password, call);
     checkCanIssueTokens(access);
     const simpleToken = access.tokens.kind === "simple" ? options.newPrefix() : "";
-    // Whoever logs in need not say who it is: a token that it has may be of no use any more.
+    // A login needs no credentials, because the client's existing token may have become invalid.
     const command = { authenticate: { name, simpleToken } };
     const response = await writeAs<AuthenticateResponse>(node, undefined, call, command);
     if (revision !== node.machine.auth.revision) continue;
@@ -46,7 +48,7 @@ export async function login(
   throw new DomainError("auth-old-revision");
 }
 
-/** The revision of the auth store at which the password was right. */
+/** Verifies a password, and returns the revision of the auth store at which it was correct. */
 async function verifyPassword(
   { node, hasher }: LoginOptions,
   name: string,

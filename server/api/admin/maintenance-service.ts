@@ -38,7 +38,7 @@ const SNAPSHOT_CHUNK_BYTES = 32 * 1024;
 
 /**
  * etcd's Maintenance service: alarms, status, defragmentation, hashes, snapshots, leadership transfer and downgrade. If
- * `away` is given, the gRPC health service reports NOT_SERVING while the member defragments.
+ * `servingState` is given, the gRPC health service reports NOT_SERVING while the member defragments.
  */
 export function maintenanceService(
   node: Node,
@@ -91,10 +91,10 @@ export function maintenanceService(
   };
 }
 
-/** Looking is for everybody who is somebody, raising and disarming for root. */
+/** Handles the Alarm RPC. Any authenticated user may list alarms. Raising or disarming one requires the root role. */
 async function alarm(node: Node, access: Access, request: AlarmRequest, call: CallContext): Promise<AlarmResponse> {
   refuseOnLearner(node);
-  // etcd writes it into the log, and ends when it comes out.
+  // etcd would write an unknown action to the log, and crash when it applies the entry.
   if (AlarmAction[request.action] === undefined) throw new RpcError(Code.INVALID_ARGUMENT, "unknown alarm action");
   if (request.action !== AlarmAction.GET) {
     await access.requireAdmin(call);
@@ -135,10 +135,10 @@ function status(node: Node): StatusResponse {
   });
 }
 
-/** The database in chunks, then its SHA-256 as a message of its own. */
+/** Streams the snapshot in chunks, followed by its SHA-256 in a separate message. */
 async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotResponse>): Promise<void> {
   const startMs = node.clock.monotonicMs();
-  // Before the snapshot is taken, as etcd reads it.
+  // As in etcd, the version is read before the snapshot is taken.
   const version = node.machine.storageVersion.row ?? "";
   const snapshotFile = await node.takeSnapshot(
     must(call.consumer, "the call has a response consumer"),
@@ -147,7 +147,7 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
   try {
     const hash = createHash("sha256");
     let remaining = snapshotFile.sizeBytes;
-    // `send` encodes at once, so that the piece may be used again.
+    // `send` encodes immediately, so the chunk's buffer may be reused.
     const send = async (blob: Uint8Array): Promise<void> => {
       const message = { blob, remainingBytes: BigInt(remaining), version };
       if (!call.send({ $typeName: "etcdserverpb.SnapshotResponse", ...message }))

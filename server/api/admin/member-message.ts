@@ -14,12 +14,12 @@ export function memberMessage(member: Member): MemberMessage {
   });
 }
 
-/** All members, as applied here. */
+/** Returns all members in this member's applied state, as protobuf messages. */
 export function memberMessages(node: Node): MemberMessage[] {
   return node.members.list().map(memberMessage);
 }
 
-/** Headers about membership carry no revision. */
+/** Returns the header for a membership response, which carries no revision. */
 export function memberHeader(node: Node) {
   return create(ResponseHeaderSchema, {
     clusterId: node.clusterId,

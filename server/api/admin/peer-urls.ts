@@ -2,10 +2,13 @@ import { DomainError } from "../../base/domain-error.ts";
 
 const SCHEMES = new Set(["http:", "https:", "unix:", "unixs:"]);
 
-/** A name, or an address that has brackets if it has colons; then a port. */
+/** Matches a host name or address, followed by a port. An address that contains colons must be in brackets. */
 const HOST_AND_PORT = /^(?:\[[\da-fA-F:.%\w]+\]|[^\s:[\]<>"%]*):\d+$/;
 
-/** More than a member ever has. All members keep them, and a request has room for a hundred thousand. */
+/**
+ * The limit on a member's peer URLs, which is more than any member needs. Every member stores them, and one request
+ * could otherwise hold a hundred thousand.
+ */
 export const MAX_PEER_URLS = 100;
 
 /**

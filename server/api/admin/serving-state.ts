@@ -7,13 +7,13 @@ export class ServingState {
     return this.#isServing;
   }
 
-  /** Runs at every change, until it is taken back. */
+  /** Calls `listener` at every change. Returns a function that removes the listener. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Sends clients away while a task runs. */
+  /** Reports NOT_SERVING while a task runs, so that clients use other members. */
   async suspendDuring(task: () => Promise<void>): Promise<void> {
     this.#set(false);
     try {

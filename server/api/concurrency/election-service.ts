@@ -86,7 +86,7 @@ async function campaign(
   return create(CampaignResponseSchema, { leader, ...(header && { header }) });
 }
 
-/** The key of a leadership, as Campaign has answered it. */
+/** The fields of a leader key that identify a leadership, as Campaign returned them. */
 type Leadership = Pick<LeaderKey, "key" | "rev" | "lease">;
 
 async function proclaim(
@@ -104,7 +104,7 @@ async function proclaim(
   return header;
 }
 
-/** Who does not lead any more has nothing to resign from. */
+/** Deletes the leader key. Does nothing if that leadership has already ended. */
 async function resign(
   { kv }: QueueServices,
   { key, rev }: Leadership,
@@ -118,7 +118,10 @@ async function resign(
   return header;
 }
 
-/** As etcd, a stream that cannot go on, for want of history or rights, ends as if all had been said. */
+/**
+ * Handles the Observe RPC. As in etcd, a stream that cannot continue, because history is compacted or permission is
+ * denied, finishes with OK.
+ */
 async function observe(services: QueueServices, call: StreamCall<LeaderRequest, LeaderResponse>): Promise<void> {
   const watches = new CallWatches(services.node, call);
   for await (const { name } of call.requests) {
@@ -136,7 +139,10 @@ interface ObserveContext {
   readonly watches: CallWatches;
 }
 
-/** Tells of the present leader, or waits for one, and of all that it says until it leads no more. */
+/**
+ * Sends the current leader, after waiting for one if necessary. Then sends each value that it proclaims, until its key
+ * is deleted.
+ */
 async function observeLeader(
   services: QueueServices,
   prefix: Uint8Array,

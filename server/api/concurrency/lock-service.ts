@@ -53,7 +53,7 @@ async function lock(
   }
 }
 
-/** The lease may have ended while its key stood in line. */
+/** Checks that the waiter's key still exists. Its lease may have expired while the key was in the queue. */
 async function requireKeyExists({ kv }: QueueServices, { key }: QueueEntry, call: CallContext) {
   const { header, kvs } = await kv.range(create(RangeRequestSchema, { key }), call);
   if (kvs.length === 0) throw new RpcError(Code.UNKNOWN, "mutex: session is expired");

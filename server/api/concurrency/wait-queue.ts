@@ -23,7 +23,10 @@ import type { CallContext, Implementation } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { CallWatches } from "../watch/watch-feed.ts";
 
-/** The lease of somebody who brings none; nobody keeps it alive (etcd's concurrency.NewSession). */
+/**
+ * The TTL of the lease that is granted for a client that provides none. That lease is not kept alive (etcd's
+ * concurrency.NewSession).
+ */
 const SESSION_TTL_SECONDS = 60n;
 
 /**
@@ -37,31 +40,31 @@ export interface QueueServices {
   readonly lease: Implementation<typeof Lease>;
 }
 
-/** A key that stands in line. */
+/** A waiter's key in a wait queue. */
 export interface QueueEntry {
   readonly key: Uint8Array;
-  /** Whoever has the lowest is first. */
+  /** The key with the lowest create revision is first in the queue. */
   readonly createRevision: bigint;
-  /** What the key says, if it had been there before. */
+  /** The key's value, if the key already existed. */
   readonly existingValue: Uint8Array | undefined;
   readonly header: ResponseHeader | undefined;
-  /** Who is first. */
+  /** The first key in the queue. */
   readonly first: KeyValue | undefined;
 }
 
-/** `name/`: every key under it stands in one line. */
+/** Returns `name/`. All keys under that prefix form one queue. */
 export function queuePrefix(name: Uint8Array): Uint8Array {
   return concatBytes([name, Uint8Array.of(0x2f)]);
 }
 
-/** The client's lease, or a fresh one. */
+/** Returns the client's lease ID, or grants a new lease if the ID is 0. */
 export async function sessionLease({ lease }: QueueServices, id: bigint, call: CallContext): Promise<bigint> {
   if (id !== 0n) return id;
   const granted = await lease.leaseGrant(create(LeaseGrantRequestSchema, { TTL: SESSION_TTL_SECONDS }), call);
   return granted.ID;
 }
 
-/** Stands in line at the end, with a key named by the lease; or where that key stands already. */
+/** Adds a key, named after the lease, to the end of the queue. If that key already exists, it keeps its position. */
 export async function enqueue(
   { kv }: QueueServices,
   { prefix, lease, value }: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
@@ -85,7 +88,10 @@ export async function enqueue(
   };
 }
 
-/** Resolves when nobody is left who stood in line up to a revision. Rejects if the caller goes away. */
+/**
+ * Resolves when the queue has no key left that was created at or before `maxCreateRevision`. Rejects if the call is
+ * canceled.
+ */
 export async function waitForPredecessors(
   { kv }: QueueServices,
   prefix: Uint8Array,
@@ -110,24 +116,29 @@ export async function waitForPredecessors(
   }
 }
 
-/** Who leads a line: a range of its first key. */
+/** Returns a Range request for the first key in a queue. */
 export function firstWaiterRequest(prefix: Uint8Array): RangeRequest {
   const order = { limit: 1n, sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND };
   return create(RangeRequestSchema, { ...queueRange(prefix), ...order });
 }
 
-/** All keys of a line. */
+/** Returns the range of all keys in a queue. */
 export function queueRange(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   return { key: prefix, rangeEnd: endOfPrefix(prefix) };
 }
 
-/** The compare that holds as long as a key is the one that was made at a revision; 0: that it does not exist. */
+/**
+ * Returns a compare that holds while the key has the given create revision. With 0, it holds if the key does not exist.
+ */
 export function isCreatedAt(key: Uint8Array, createRevision: bigint) {
   const targetUnion = { case: "createRevision" as const, value: createRevision };
   return { key, target: CompareTarget.CREATE, result: CompareResult.EQUAL, targetUnion };
 }
 
-/** The first key that does not begin so. A prefix of a line ends with a slash, so there is one. */
+/**
+ * Returns the first key after all keys with this prefix. A queue's prefix ends with a slash, so such a key always
+ * exists.
+ */
 function endOfPrefix(prefix: Uint8Array): Uint8Array {
   const end = prefix.slice();
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;
@@ -139,7 +150,10 @@ function rangeResultAt(responses: TxnResponse["responses"], position: number): r
   return response?.case === "responseRange" ? response.value.kvs : [];
 }
 
-/** In etcd these services are clients of their own server, so that every fault comes out as Unknown, under its text. */
+/**
+ * Converts every fault to status Unknown, and keeps its message. etcd behaves this way because its Lock and Election
+ * services are clients of their own server.
+ */
 export async function withFaultsAsUnknown<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run();
@@ -151,8 +165,9 @@ export async function withFaultsAsUnknown<T>(run: () => T | Promise<T>): Promise
 }
 
 /**
- * Takes back what a call that failed has left, as far as that is possible: the lease takes the rest. That goes on in the
- * caller's name also when the call was cancelled, for which nothing else is begun any more.
+ * Removes what a failed call left behind, on a best-effort basis. Lease expiry removes anything that remains. The
+ * removal uses the caller's credentials in a context that is never canceled, because no new work is started for a
+ * canceled call.
  */
 export async function cleanUpAfterFailure(
   call: CallContext,

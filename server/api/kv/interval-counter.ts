@@ -9,7 +9,7 @@ export class IntervalCounter {
     this.#tree = new Int32Array(size + 1);
   }
 
-  /** A range from `from` up to, not including, `to` comes (1) or goes (−1). */
+  /** Adds (`change` is 1) or removes (`change` is -1) the interval from `from` up to, but not including, `to`. */
   add(from: number, to: number, change: number): void {
     this.#addFrom(from, change);
     this.#addFrom(to, -change);

@@ -22,10 +22,13 @@ import { checkRange } from "./kv-checks.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 
-/** What two pieces take on their way: as records, and as messages. */
+/** The memory that two chunks in flight use, as records and as encoded messages. */
 const RESERVED_BYTES = 4 * 1024 * 1024;
 
-/** After this a stream gives way to a compaction: who takes a few bytes now and then would keep it waiting until the quota is full. */
+/**
+ * After this time, a stream that blocks a compaction is aborted. Otherwise a client that reads very slowly could delay
+ * the compaction until the quota is full.
+ */
 const MAX_HOLD_MS = 5 * 60 * 1000;
 
 type RangeCall = StreamCall<RangeRequest, RangeStreamResponse>;
@@ -46,7 +49,7 @@ export async function rangeStream(node: Node, access: Access, call: RangeCall): 
   }
 }
 
-/** Pieces come in the order of their keys, in etcd's words. */
+/** Rejects custom sort orders and revision filters, with etcd's messages. Chunks are always sent in key order. */
 function checkStreamable(request: RangeRequest): void {
   const { sortOrder, sortTarget } = request;
   const isSorted = sortOrder !== SortOrder.NONE && (sortOrder !== SortOrder.ASCEND || sortTarget !== SortTarget.KEY);
@@ -58,14 +61,14 @@ function checkStreamable(request: RangeRequest): void {
 
 async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): Promise<void> {
   refuseIfCorrupt(node);
-  // For all pieces, since there are two at a time.
+  // One reservation covers all chunks, because only two are in flight at a time.
   await node.reserveMemory(call, RESERVED_BYTES);
   const reads = node.holdReads();
   const holdDeadlineMs = node.clock.monotonicMs() + MAX_HOLD_MS;
   const send = async (message: StreamedRange): Promise<void> => {
     if (call.isCancelled) throw new DomainError("canceled");
     if (!call.send(message)) await drainWithTimeout(call, node.clock);
-    // It is being taken.
+    // The client is reading. Reserving 0 bytes resets the memory budget's stall timer for this call.
     await node.reserveMemory(call, 0);
     if (reads.isBlockingOthers() && node.clock.monotonicMs() > holdDeadlineMs) throw new DomainError("compacted");
   };
@@ -76,9 +79,9 @@ async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): P
     while (!chunks.isDone) {
       const { read } = await reads.run(chunks.next(), call);
       const message = reads.run(buildChunkMessage(node, request, read), call);
-      // Its failure is met when it is its turn.
+      // A rejection is handled later, when this message is awaited.
       message.catch(() => undefined);
-      // LevelDB reads this piece while the one before is put together and sent.
+      // LevelDB reads this chunk while the previous one is assembled and sent.
       if (inFlight.push(message) > 1) await send(await must(inFlight.splice(0, 1)[0]));
     }
     await send(await must(inFlight[0]));
@@ -95,7 +98,7 @@ function* buildChunkMessage(
 ): Fetching<StreamedRange> {
   const startMs = node.clock.monotonicMs();
   const chunk = yield* read;
-  // Only the last one has a header.
+  // Only the last chunk has a header.
   const message = new StreamedRange(chunk.header ? completeHeader(node, chunk) : chunk);
   yield* message.encode();
   node.stats.apply.onRange(request, true, node.clock.monotonicMs() - startMs);

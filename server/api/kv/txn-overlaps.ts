@@ -7,7 +7,7 @@ import type { Slices } from "../../base/slices.ts";
 import type { RequestOp } from "../../proto/gen/rpc_pb.js";
 import { IntervalCounter } from "./interval-counter.ts";
 
-/** Operations looked at between two pauses. */
+/** The number of operations that are checked in one time slice. */
 const SLICE_OPS = 2000;
 
 /**
@@ -24,7 +24,7 @@ export function* checkOverlaps(operations: readonly RequestOp[]): Slices<void> {
   yield* new OverlapChecker(sorted).checkOperations(operations);
 }
 
-/** What a list of operations writes, all branches taken together. */
+/** The keys that a list of operations writes, across all branches. */
 class WriteSet {
   readonly #puts: Uint8Array[] = [];
   readonly #deletes: Uint8Array[] = [];
@@ -33,13 +33,13 @@ class WriteSet {
   #hasRange = false;
   #operationCount = 0;
 
-  /** No key is written twice, whichever branches run: most transactions need no closer look. */
+  /** True if no key can be written twice, whichever branches run. Most transactions need no further check. */
   get areDisjoint(): boolean {
     if (this.#puts.length === 0) return true;
     return !this.#hasRepeatedPut && !this.#hasRange && !this.#deletes.some((key) => this.#fingerprints.mayHave(key));
   }
 
-  /** Each key that is put, once. */
+  /** Returns the distinct keys that are put. */
   *puts(): Slices<readonly ByteString[]> {
     const keys = new Set<ByteString>();
     for (const [index, key] of this.#puts.entries()) {
@@ -68,14 +68,17 @@ class WriteSet {
 }
 
 /**
- * Goes through the operations in the order in which they can get into each other's way: of each list first its deletes,
- * then its txns, then its puts. A put is refused if anything that came before it, and may run with it, writes its key.
+ * Visits operations in the order in which they can conflict: for each list, first its deletes, then its txns, then its
+ * puts. A put is rejected if an operation that was visited earlier, and may run together with it, writes the same key.
  */
 class OverlapChecker {
-  /** All keys that are put, once and in order: a delete is the part of them that it covers. */
+  /**
+   * The distinct keys that are put, in sorted order. A delete is represented by the interval of these keys that it
+   * covers.
+   */
   readonly #keys: readonly ByteString[];
   readonly #written: IntervalCounter;
-  /** What has been written so far, as pairs of positions in `keys`. */
+  /** The writes so far, as pairs of start and end positions in `#keys`. */
   readonly #journal: number[] = [];
   #operationCount = 0;
 
@@ -104,7 +107,10 @@ class OverlapChecker {
     }
   }
 
-  /** The second branch does not see what the first one writes; whatever comes later sees both. */
+  /**
+   * Checks both branches of a nested txn. The success branch's writes are ignored while the failure branch is checked.
+   * Later operations are checked against both.
+   */
   *#checkBranches({
     success,
     failure,

@@ -5,7 +5,8 @@ import { registerRows } from "./metric-rows.ts";
 
 /** Registers the disk metrics: WAL writes and syncs, store commits, defragmentation and snapshots. */
 export function registerDiskMetrics({ stats: { disk, log } }: Node, metrics: Metrics): void {
-  // Parts of a commit, and of a snapshot, that there are none of: names for whoever asks for them.
+  // Used for commit and snapshot phases that Kvorum does not have. Their metrics exist only so that queries for them
+  // work.
   const emptyDistribution = new Distribution(doublingBounds(0.001, 14));
   registerRows(metrics, {
     gauges: [

@@ -4,9 +4,9 @@ import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-/** What of a process is told besides its node. */
+/** Information about the process that the metrics report in addition to the node's own. */
 export interface NodeIdentity {
-  /** Such as "node v26.0.0". */
+  /** The runtime and its version, such as "node v26.0.0". */
   readonly runtime: string;
   readonly features: readonly { readonly name: string; readonly stage: string; readonly isEnabled: boolean }[];
 }
@@ -60,7 +60,7 @@ function clusterVersion({ machine: { membership } }: Node) {
   return [{ labels: { cluster_version: version }, value: 1 }];
 }
 
-/** All members, this one among them, as etcd lists them. */
+/** Returns a series for every member, including this one, as etcd does. */
 function knownPeers({ selfId, machine: { membership } }: Node) {
   return membership.members.map(({ id }) => ({ labels: { Local: hexId(selfId), Remote: hexId(id) }, value: 1 }));
 }

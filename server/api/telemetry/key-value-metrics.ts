@@ -65,13 +65,16 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
   });
 }
 
-/** -1 where there is none, as etcd tells it. */
+/** Returns the quota in bytes, or -1 if it is disabled, as etcd reports it. */
 function reportedQuotaBytes({ config: { quotaBytes } }: Node): number {
   if (quotaBytes < 0) return -1;
   return quotaBytes === 0 ? DEFAULT_QUOTA_BYTES : quotaBytes;
 }
 
-/** A snapshot replaces the machine, so it is asked anew each time. */
+/**
+ * Returns the size and revision gauges. They read `node.machine` at each scrape, because installing a snapshot replaces
+ * the state machine.
+ */
 function sizes(node: Node): readonly MetricRow[] {
   return [
     ["etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", () => reportedQuotaBytes(node)],

@@ -4,7 +4,7 @@ import type { LabeledDistribution, LabeledValue, Metrics } from "../../ports/met
 /** One row in a table of metrics: the name, the help text, and a function that reads the value at each scrape. */
 export type MetricRow = readonly [name: string, help: string, read: () => number | readonly LabeledValue[]];
 
-/** The same for a histogram without labels. */
+/** One row in a table of histograms without labels: the name, the help text and the distribution. */
 export type HistogramRow = readonly [name: string, help: string, distribution: Distribution];
 
 /** Registers tables of counters, gauges and histograms. */
@@ -23,7 +23,7 @@ export function registerRows(
     metrics.histogramFunc(name, help, () => [{ labels: {}, distribution }]);
 }
 
-/** A series is there from its first observation on. */
+/** Returns the series for a distribution, or an empty list until it has its first observation. */
 export function seriesIfObserved(
   labels: LabeledDistribution["labels"],
   distribution: LabeledDistribution["distribution"],

@@ -15,15 +15,21 @@ import type {
 } from "../../proto/gen/rpc_pb.js";
 import { watchStartKey } from "../watch/watch-stream.ts";
 
-/** Of a key in a span. Thousands of spans may wait for a collector, and a key may have a megabyte. */
+/**
+ * The maximum length of a key in a span. Thousands of spans may be waiting for a collector, and a key may be a megabyte
+ * long.
+ */
 const MAX_KEY_BYTES = 1024;
 
-/** The span of one request, within that of its call. */
+/** The span of one request. It is a child of the call's span. */
 export interface OperationSpan {
   readonly name: string;
-  /** Undefined: this request has no span. */
+  /** Returns the span's attributes, or undefined if this request gets no span. */
   attributes(request: unknown): SpanAttributes | undefined;
-  /** Whether a message of a stream answers the oldest request that has a span. Without this, spans end with their call. */
+  /**
+   * Checks whether a stream message is the response to the oldest request with an open span. Without this method, spans
+   * end with their call.
+   */
   endsSpan?(response: unknown): boolean;
 }
 
@@ -123,7 +129,10 @@ function keyToString(key: Uint8Array = new Uint8Array()): string {
   return Buffer.from(key.subarray(0, MAX_KEY_BYTES)).toString();
 }
 
-/** OpenTelemetry's library takes no bigint, so what a number would round, such as most ids of leases, is a decimal text. */
+/**
+ * Converts a bigint, which OpenTelemetry's library does not accept. A value that a number would round, such as most
+ * lease IDs, becomes a decimal string.
+ */
 function toAttributeValue(value: bigint): number | string {
   return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
 }

@@ -7,10 +7,15 @@ import { INTERNAL_ERROR_STATUS, Code, type Status } from "../../rpc/status.ts";
 import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 
-/** Spans of one stream that wait for their answers. Nobody counts their memory, so the oldest one ends early beyond that. */
+/**
+ * The maximum number of spans in one stream that wait for their responses. Their memory is not accounted for, so the
+ * oldest span ends early when the limit is reached.
+ */
 const MAX_OPEN_SPANS = 16;
 
-/** What marks the span of a server as failed; other codes are the client's fault (OpenTelemetry's conventions for gRPC). */
+/**
+ * The codes that mark a server span as failed. Other codes are client errors (OpenTelemetry's conventions for gRPC).
+ */
 const SERVER_ERROR_CODES: ReadonlySet<number> = new Set([
   Code.UNKNOWN,
   Code.DEADLINE_EXCEEDED,
@@ -20,7 +25,7 @@ const SERVER_ERROR_CODES: ReadonlySet<number> = new Set([
   Code.DATA_LOSS,
 ]);
 
-/** By code. The conventions spell one of them their own way. */
+/** The name of each status code. OpenTelemetry's conventions spell CANCELED differently. */
 const CODE_NAMES = new Map<number, string>(Object.entries(Code).map(([name, code]) => [code, name])).set(
   Code.CANCELED,
   "CANCELLED",
@@ -89,7 +94,7 @@ class CallTrace {
     if (this.#operation?.endsSpan?.(response)) this.#openSpans.take()?.end();
   }
 
-  /** All spans end with the handler. */
+  /** Runs the handler, and ends all spans when it finishes. */
   async run<T>(call: CallContext, handle: () => T): Promise<Awaited<T>> {
     let status: Status = { code: Code.OK, message: "" };
     try {
@@ -116,7 +121,7 @@ class CallTrace {
   }
 }
 
-/** A stream whose trace sees its messages. */
+/** A stream that reports its requests and responses to the call's trace. */
 class TracedStream extends WrappedStream {
   readonly requests: AsyncIterable<unknown>;
   readonly #trace: CallTrace;

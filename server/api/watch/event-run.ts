@@ -4,9 +4,9 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { MAX_MERGED_BYTES } from "./watch-sender.ts";
 
-/** Revisions that go into one response when a watcher has much to catch up with (etcd's watchBatchMaxRevs). */
+/** The maximum number of revisions in one response when a watcher is far behind (etcd's watchBatchMaxRevs). */
 export const MAX_MERGED_REVISIONS = 1000;
-/** What a run takes besides its events. */
+/** The memory overhead of a run, in addition to its events. */
 const RUN_BYTES = 96;
 
 /**
@@ -18,7 +18,7 @@ export class EventRun {
   /** The revision in the response's header. */
   readonly revision: Revision;
   readonly eventCount: number;
-  /** What it takes while it waits, as an estimate. */
+  /** The estimated memory that the run uses while it is queued. */
   readonly bytes: number;
   readonly #revisionCount: number;
   readonly #previous: EventRun | undefined;
@@ -33,7 +33,7 @@ export class EventRun {
     this.#lastEvents = events;
   }
 
-  /** Whether this is more than a response should have: nothing can be added then. */
+  /** Whether the run exceeds the limits for one response. If it does, no more events may be added. */
   get isLarge(): boolean {
     return (
       this.#revisionCount > MAX_MERGED_REVISIONS ||
@@ -42,7 +42,10 @@ export class EventRun {
     );
   }
 
-  /** All of them, oldest first. The list is not kept: a longer run would hold it, and its encoding, without counting either. */
+  /**
+   * Returns all events, oldest first. The list is not cached, because a longer run would retain it and its encoding
+   * without accounting for either.
+   */
   events(): readonly Event[] {
     if (!this.#previous) return this.#lastEvents;
     const parts = [this.#lastEvents];
@@ -50,7 +53,7 @@ export class EventRun {
     return parts.toReversed().flat();
   }
 
-  /** Whether this was made of these. */
+  /** Checks whether this run was built from exactly this previous run and this list of events. */
   isMadeOf(previous: EventRun | undefined, events: readonly Event[]): boolean {
     return this.#lastEvents === events && this.#previous === previous;
   }

@@ -3,17 +3,17 @@ import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 
-/** The streams that hold the events of a revision. The first of them answers for these. */
+/** The streams that hold each copy of a revision's events. The first stream in the set is charged for the copy. */
 const holders = new WeakMap<object, Set<HeldRevisions>>();
 
 /**
  * Charges the large revisions in one watch stream's queue to the client memory budget, because the queue's own limit
- * does not bound them. Streams that read a revision in the same pass over history share its events, which are charged
- * once. Every other pass makes a copy.
+ * does not bound them. Streams that read a revision in the same history scan share its events, which are charged once.
+ * Every other scan makes a copy.
  */
 export class HeldRevisions {
   readonly #memory: CallMemory | undefined;
-  /** What each copy takes, and for how many watchers it waits. */
+  /** The size of each copy, and the number of watchers for which it is queued. */
   readonly #copies = new Map<object, { readonly bytes: number; watchers: number }>();
   #bytes = 0;
 
@@ -37,7 +37,7 @@ export class HeldRevisions {
     if (streams.size === 1) this.#charge(bytes);
   }
 
-  /** Those that were not added are passed over. */
+  /** Releases one watcher's reference to the events. Events that were never added are ignored. */
   remove(events: readonly Event[]): void {
     const copy = sharedRevisionCopy(events) ?? events;
     const existing = this.#copies.get(copy);

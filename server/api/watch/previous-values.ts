@@ -8,18 +8,18 @@ import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
 import type { Node } from "../../node/node.ts";
 import { eventBytes } from "./watch-bytes.ts";
 
-/** Events that are completed between two pauses. */
+/** The number of events that get their previous values in one time slice. */
 const SLICE_EVENTS = 512;
-/** A group takes no further revision once it has this size. Its previous values are fetched together. */
+/** No further revision is added to a group once it has this size. A group's previous values are fetched together. */
 const GROUP_BYTES = 2 * 1024 * 1024;
 
-/** Events with their previous values, or the bytes for which there was no room. */
+/** The events with their previous values, or the number of bytes that could not be reserved for them. */
 type PreviousValuesResult = readonly Event[] | number;
 
 /**
  * Adds `prev_kv` to the next group of whole revisions, which starts at `events[from]`. That is each key's value at the
  * revision before its event. It stays absent if the event created the key or that revision is compacted. Returns
- * synchronously if all values are in memory. If `takeRoom` refuses the size of the result, nothing is read and that
+ * synchronously if all values are in memory. If `tryReserve` rejects the size of the result, nothing is read and that
  * size is returned.
  */
 export function withPreviousValues(
@@ -55,7 +55,7 @@ function* addPreviousValues(
     const found = (yield* fetchKeyValues(mvcc, slice)).values();
     for (const version of slice) {
       const event = must(events[from + completed.length]);
-      // Events are shared with other watchers, so a copy gets the value.
+      // Events are shared with other watchers, so the value is set on a copy.
       completed.push(version ? { ...event, prevKv: must(found.next().value) } : event);
     }
   }
@@ -70,7 +70,8 @@ function previousVersion(mvcc: Mvcc, { kv }: Event): KeyVersion | undefined {
 function* fetchKeyValues(mvcc: Mvcc, versions: readonly (KeyVersion | undefined)[]): Fetching<readonly KeyValue[]> {
   const existing = versions.filter((version) => version !== undefined);
   const found: KeyValue[] = [];
-  // A client that does not read holds these for long, and is counted for them alone, not for the slabs of cached records.
+  // Detach the records from the cache's slabs. A client that does not read holds them for a long time, and is charged
+  // only for the records, not for whole slabs.
   for (const batch of fetchInBatches(mvcc, existing))
     for (const record of yield* batch) found.push(decodeRecord(copyIfView(record)));
   return found;

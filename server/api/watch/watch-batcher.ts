@@ -1,19 +1,23 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 
-/** A response counts if its watcher has had one within this time: the two could have been one. */
+/**
+ * A response counts toward the rate limit if its watcher had another one within this time, because the two could have
+ * been merged.
+ */
 const REPEAT_WINDOW_MS = 100;
-/** A stream may have 2000 of those a second, */
+/** The time that each counted response is charged. It limits a stream to 2000 of them per second. */
 const RESPONSE_COST_MS = 0.5;
-/** and be so far ahead of that. */
+/** The burst allowance: how far a stream may run ahead of the rate limit. */
 const BURST_MS = 100;
-/** The longest that an event waits for others, short of a flood. */
+/** The longest time that an event waits to be batched with others, unless the event rate is high. */
 const MAX_DELAY_MS = 50;
 /**
- * A response with so many events tells of a flood: hundreds a second for one watcher. It counts twice, and the next rest may be twice as
- * long, which is how often etcd serves watchers that do not keep up.
+ * A response with this many events indicates a high event rate: hundreds per second for one watcher. Such a response
+ * counts twice, and the next delay may be twice as long. That matches the interval at which etcd serves watchers that
+ * do not keep up.
  */
 const HIGH_RATE_EVENTS = 16;
-/** With fewer responses to send, a stream never rests. */
+/** A stream with fewer responses than this to send is never delayed. */
 const MIN_RESPONSES_TO_DELAY = 32;
 
 /**
@@ -24,9 +28,9 @@ const MIN_RESPONSES_TO_DELAY = 32;
 export class WatchBatcher {
   readonly #clock: Clock;
   #roundStartMs = 0;
-  /** When the responses so far are paid for. */
+  /** The time at which the rate limit allows the next round, given the responses sent so far. */
   #nextSendMs = Number.NEGATIVE_INFINITY;
-  /** 2 in a flood, else 1. */
+  /** 2 while the event rate is high, and otherwise 1. */
   #weight = 1;
   #delay: { readonly timer: Timer; readonly end: () => void } | undefined;
 
@@ -34,7 +38,10 @@ export class WatchBatcher {
     this.#clock = clock;
   }
 
-  /** So many responses are about to be sent. Undefined: at once. */
+  /**
+   * Call before sending a round of `responses` responses. Returns a promise to wait for, or undefined if they may be
+   * sent immediately.
+   */
   beforeRound(responses: number): Promise<void> | undefined {
     const nowMs = (this.#roundStartMs = this.#clock.monotonicMs());
     this.#nextSendMs = Math.min(Math.max(this.#nextSendMs, nowMs - BURST_MS), nowMs + this.#weight * MAX_DELAY_MS);
@@ -51,7 +58,7 @@ export class WatchBatcher {
     watcher.lastResponseMs = this.#roundStartMs;
   }
 
-  /** Ends a rest early. */
+  /** Ends the current delay early. */
   wake(): void {
     this.#delay?.timer.cancel();
     this.#delay?.end();

@@ -1,9 +1,12 @@
 import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
 
-/** What the objects of an event take besides. `bytesIn` leaves it out, since watchers share them unless they read history. */
+/**
+ * The memory overhead of an event's objects. `totalEventBytes` excludes it, because watchers share the objects unless
+ * they read history.
+ */
 export const EVENT_OBJECT_BYTES = 300;
 
-/** Lists that are so long may go to many watchers, and are added up once. */
+/** A list with at least this many events may be sent to many watchers, so its size is computed once and cached. */
 const MIN_CACHED_EVENTS = 16;
 const cachedBytes = new WeakMap<readonly Event[], number>();
 
@@ -16,7 +19,7 @@ export function totalEventBytes(events: readonly Event[]): number {
   return bytes;
 }
 
-/** The same for one event. */
+/** Estimates the memory, in bytes, that one queued event uses. */
 export function eventBytes({ kv, prevKv }: Event): number {
   return recordBytes(kv) + recordBytes(prevKv) + 64;
 }

@@ -6,7 +6,7 @@ import type { CallContext } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
 import { watchStartKey } from "./watch-stream.ts";
 
-/** Names of codes as Go prints them; every other fault is told as a denial. */
+/** The name of each fault's status code, as Go prints it. Any other fault is reported as permission-denied. */
 const CODE_NAMES = {
   "invalid-auth-token": "Unauthenticated",
   "auth-old-revision": "InvalidArgument",

@@ -6,7 +6,7 @@ import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../..
 import type { Node } from "../../node/node.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 
-/** A response in its form on the wire. */
+/** A response that has already been encoded. */
 class EncodedResponse {
   readonly wire: Uint8Array;
 
@@ -15,28 +15,34 @@ class EncodedResponse {
   }
 }
 
-/** The same events often go to many watchers: they are encoded once. */
+/** Caches encoded events, because the same events are often sent to many watchers. */
 const encodings = new WeakMap<readonly Event[], Promise<readonly Uint8Array[]>>();
 
 /**
- * Encodes a watch response. A large response has already been encoded in time slices by `encodedResponse`, and its
+ * Encodes a watch response. A large response has already been encoded in time slices by `encodeLargeResponse`, and its
  * bytes are returned unchanged.
  */
 export function watchEncoder(response: unknown): Uint8Array {
   return response instanceof EncodedResponse ? response.wire : encodeWatchResponse(response as WatchResponse);
 }
 
-/** The same for a response whose events other watchers may get, too. */
+/**
+ * Encodes a watch response so that its encoded events can be shared with other watchers. Returns undefined for a
+ * response that is already encoded.
+ */
 export function sharedWatchEncoder(response: unknown): SharedEncoding | undefined {
   return response instanceof EncodedResponse ? undefined : encodeWithSharedEvents(response as WatchResponse);
 }
 
-/** Whether a response is too large to be made in one turn of the event loop. */
+/** Checks whether a response is too large to be encoded in one event-loop iteration. */
 export function isLargeResponse({ events }: WatchResponse): boolean {
   return events.length > MAX_EVENTS_AT_ONCE;
 }
 
-/** A large response in its form on the wire, made with pauses. It counts as the response that it was. */
+/**
+ * Encodes a large response in time slices. The result is cast to `WatchResponse`, so that it can be sent in place of
+ * the original.
+ */
 export async function encodeLargeResponse(node: Node, response: WatchResponse): Promise<WatchResponse> {
   const { events } = response;
   let encoding = encodings.get(events);
@@ -59,7 +65,9 @@ function* encodeInChunks(events: readonly Event[]): Fetching<readonly Uint8Array
   return chunks;
 }
 
-/** In a turn of its own: many watchers may wait for the same events. */
+/**
+ * Concatenates the chunks in a separate event-loop iteration, because many watchers may be waiting for the same events.
+ */
 function* concatChunks(chunks: readonly Uint8Array[]): Fetching<Uint8Array> {
   yield;
   return Buffer.concat(chunks);

@@ -8,19 +8,24 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 
-/** Bytes of events that may wait for their reader; beyond that they are read from history later. */
+/** The maximum size of the events that are queued for the reader. Further events are read from history later. */
 const MAX_QUEUED_BYTES = 256 * 1024;
 
-/** Watched keys are with whoever asks, with the watcher, and with the hub as text. */
+/**
+ * The number of copies of the watched keys: one in the caller, one in the watcher, and one in the watch hub as strings.
+ */
 const KEY_COPIES = 3;
 
-/** A key, or all keys from the first to before the second. */
+/** A single key, or the range from `key` up to, but not including, `rangeEnd`. */
 export interface WatchedKeys {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** What a call waits for, one watch after the other: whoever makes the call may go away at any time. */
+/**
+ * Runs the internal watches of one call, one at a time. The current watch fails if the call is canceled, which can
+ * happen at any time.
+ */
 export class CallWatches {
   readonly #node: Node;
   readonly #memory: CallMemory | undefined;
@@ -36,7 +41,7 @@ export class CallWatches {
     });
   }
 
-  /** The events from a revision on, until `use` is done with them. */
+  /** Watches the keys from revision `from`, passes the feed to `use`, and closes the feed when `use` finishes. */
   async withFeed<T>(keys: WatchedKeys, from: Revision, use: (feed: WatchFeed) => Promise<T>): Promise<T> {
     if (this.#isCancelled) throw new DomainError("canceled");
     const feed = new WatchFeed(this.#node, keys, from);
@@ -78,7 +83,7 @@ export class WatchFeed {
     this.#handle = node.watch(target, from, sink);
   }
 
-  /** The next event. Rejects when the call was cancelled, or with the fault compacted. */
+  /** Returns the next event. Rejects if the call was canceled, or with the fault compacted. */
   async next(): Promise<Event> {
     for (;;) {
       if (this.#failure) throw this.#failure;

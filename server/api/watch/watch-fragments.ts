@@ -3,9 +3,9 @@ import type { Slices } from "../../base/slices.ts";
 import { WatchResponseSchema, type WatchResponse } from "../../proto/gen/rpc_pb.js";
 import { eventSize } from "../../proto/watch-codec.ts";
 
-/** What an event takes in a response besides its own bytes, at most. */
+/** The maximum encoding overhead of an event in a response. */
 const EVENT_OVERHEAD_BYTES = 8;
-/** Events that are measured between two pauses. */
+/** The number of events that are measured in one time slice. */
 const SLICE_EVENTS = 1000;
 
 /**

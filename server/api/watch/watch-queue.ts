@@ -18,27 +18,28 @@ import { WatchBatcher } from "./watch-batcher.ts";
 import { MAX_MERGED_BYTES, WatchSender, type WatchResponseOptions, type WatchSenderOptions } from "./watch-sender.ts";
 
 /**
- * Bytes that may wait for a client that does not read. Then its watchers read history again later, and its requests wait.
+ * The maximum size of the queue for a client that does not read. Beyond it, the stream's watchers catch up from history
+ * later, and the client's requests wait.
  */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
-/** What an answer without events costs while it waits. */
+/** The memory that a queued control response uses. A control response is one without events. */
 const CONTROL_BYTES = 512;
-/** Bytes that watchers may leave in the queue when they are cancelled before it is cleared of them. */
+/** The maximum size of the responses that canceled watchers may leave in the queue before it is purged of them. */
 const MAX_CANCELED_BYTES = MAX_QUEUED_BYTES / 4;
-/** Bytes that a stream may gather while it rests. */
+/** The maximum size of the responses that a stream may accumulate during a batching delay. */
 const MAX_DELAYED_BYTES = MAX_QUEUED_BYTES / 4;
 
-/** A response with events on its way out. */
+/** A queued response with events. */
 interface QueuedEvents {
   readonly queueState: WatcherQueueState;
   run: EventRun;
-  /** How many answers without events there had been before it. */
+  /** The number of control responses that had been queued before this response. */
   readonly controlsBefore: number;
 }
 
 type QueueItem = QueuedEvents | { readonly queueState: undefined; readonly response: WatchResponse };
 
-/** Events of several revisions that will be one response. */
+/** Events from several revisions of history that will be sent as one response. */
 interface HistoryBatch {
   readonly events: Event[];
   bytes: number;
@@ -46,21 +47,21 @@ interface HistoryBatch {
   headerRevision: Revision;
 }
 
-/** A watcher as the queue knows it: how it speaks, and what of it waits. */
+/** The queue's state for one watcher: its response options and its queued responses. */
 export interface WatcherQueueState extends WatchResponseOptions {
   readonly id: bigint;
-  /** What waits to be sent. */
+  /** The size of this watcher's queued responses. */
   queuedBytes: number;
   queuedEvents: number;
-  /** How many answers about progress there had been when the oldest of what waits came. */
+  /** The number of progress responses that had been queued before this watcher's oldest queued event. */
   progressBefore: number;
-  /** When it had its last response. */
+  /** The time of this watcher's last response. */
   lastResponseMs: number;
-  /** What waits is not said any more. */
+  /** If true, this watcher's queued responses are dropped instead of sent. */
   isCancelled: boolean;
-  /** The last response that waits: what comes next goes out in it. */
+  /** This watcher's last queued response. New events are merged into it if possible. */
   last: QueuedEvents | undefined;
-  /** What a pass over history has brought so far, while it lasts. */
+  /** The events collected so far by the current history scan. Undefined outside a scan. */
   history: HistoryBatch | undefined;
 }
 
@@ -95,22 +96,28 @@ export class WatchQueue {
   readonly #heldRevisions: HeldRevisions;
   readonly #queue = new Fifo<QueueItem>();
   #queuedBytes = 0;
-  /** What passes over history have brought, and is not queued yet. */
+  /** The size of the events that history scans have collected and that are not queued yet. */
   #historyBytes = 0;
   #queuedEvents = 0;
-  /** What is in the queue besides, of watchers that were cancelled. */
+  /** The size of canceled watchers' responses that are still in the queue. It is not part of `#queuedBytes`. */
   #canceledBytes = 0;
   #onCapacity: () => void = () => undefined;
-  /** The last one of an answer with events, until all is sent: the term may be another one later. */
+  /**
+   * The header of the last response with events. It is cached only until the queue is empty, because the term may
+   * change.
+   */
   #cachedHeader: { readonly revision: Revision; readonly header: ResponseHeader } | undefined;
-  /** The last one that was made, until all is sent: the next watcher often gets the same. */
+  /** The last run that was built, cached until the queue is empty. The next watcher often gets the same run. */
   #lastBuiltRun: EventRun | undefined;
-  /** The same for the last one that was sent. */
+  /** The last run that was sent and its events, cached for the same reason. */
   #lastSentRun: { readonly run: EventRun; readonly events: readonly Event[] } | undefined;
-  /** Answers without events so far: no event may overtake one, for it says how far its watchers have come. */
+  /**
+   * The number of control responses so far. No event may overtake a control response, because it reports its watchers'
+   * progress.
+   */
   #controlCount = 0;
   #sentControlCount = 0;
-  /** Those of them that say how far everybody has come. */
+  /** The number of control responses so far that are progress notifications. */
   #progressCount = 0;
   #isSending = false;
   #isClosed = false;
@@ -123,7 +130,7 @@ export class WatchQueue {
     this.#stats = options.node.stats.watches;
   }
 
-  /** While it does, watchers go on; then they read history again later. */
+  /** Whether the queue accepts more events. If it does not, watchers stop and catch up from history later. */
   get acceptsEvents(): boolean {
     return this.#hasCapacity() && this.#sender.hasMemoryBudget;
   }
@@ -132,13 +139,13 @@ export class WatchQueue {
     return this.#queuedBytes < MAX_QUEUED_BYTES;
   }
 
-  /** Whether it is worth while to read history again. */
+  /** Whether the queue has enough free capacity to make reading history worthwhile. */
   get isReadyForHistory(): boolean {
     const bytes = this.#queuedBytes + this.#historyBytes;
     return bytes < MAX_QUEUED_BYTES / 2 && (bytes === 0 || this.#sender.hasMemoryBudget);
   }
 
-  /** Resolves when there is room, or nobody left to read. */
+  /** Resolves when the queue has free capacity or is closed. */
   async waitForCapacity(): Promise<void> {
     while (!this.#hasCapacity() && !this.#isClosed) {
       await new Promise<void>((resolve) => {
@@ -147,7 +154,7 @@ export class WatchQueue {
     }
   }
 
-  /** An answer without events; `revision` is that of its header, by default the store's. */
+  /** Queues a control response. `revision` is the revision in its header, and defaults to the store's. */
   push(fields: Parameters<typeof create<typeof WatchResponseSchema>>[1], revision?: Revision): void {
     const response = create(WatchResponseSchema, { ...fields, header: headerOf(this.#options.node, revision) });
     if (!response.created && !response.canceled) this.#progressCount++;
@@ -155,12 +162,12 @@ export class WatchQueue {
     this.#enqueue({ queueState: undefined, response }, CONTROL_BYTES, 0);
   }
 
-  /** Events of one revision. */
+  /** Queues the events of one revision. During a history scan, adds them to the scan's batch instead. */
   pushEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
     let { history } = queueState;
     const isLarge = events.length > MAX_EVENTS_AT_ONCE;
     if (isLarge && history) {
-      // Shared with other watchers, it goes out as it is.
+      // A large revision is shared with other watchers, so it is sent without being merged.
       this.endHistoryScan(queueState);
       queueState.history = emptyHistoryBatch();
     }
@@ -180,12 +187,12 @@ export class WatchQueue {
     history.headerRevision = revision;
   }
 
-  /** A pass over history begins: what it brings is gathered into few responses. */
+  /** Starts a history scan, in which the watcher catches up. Its events are merged into few responses. */
   beginHistoryScan(queueState: WatcherQueueState): void {
     queueState.history = emptyHistoryBatch();
   }
 
-  /** What a pass has brought so far goes out. */
+  /** Ends a history scan, and queues the events that it has collected. */
   endHistoryScan(queueState: WatcherQueueState): void {
     const { history } = queueState;
     queueState.history = undefined;
@@ -195,7 +202,10 @@ export class WatchQueue {
     this.#enqueueEvents(queueState, events, headerRevision);
   }
 
-  /** A watcher was cancelled: what waits of it is not sent, unless an answer behind it says that its client has seen it. */
+  /**
+   * Drops the queued events of a canceled watcher. They are still sent if a progress response is queued behind them,
+   * because that response implies that the client has received them.
+   */
   cancelWatcher(queueState: WatcherQueueState): void {
     this.#historyBytes -= queueState.history?.bytes ?? 0;
     queueState.history = undefined;
@@ -204,7 +214,7 @@ export class WatchQueue {
     this.#countEvents(-queueState.queuedEvents);
     this.#queuedBytes -= queueState.queuedBytes;
     this.#canceledBytes += queueState.queuedBytes;
-    // Not for each watcher: thousands may be cancelled, with thousands of events.
+    // Do not scan the queue for each watcher, because thousands may be canceled while thousands of events are queued.
     if (this.#canceledBytes <= MAX_CANCELED_BYTES) return;
     this.#queue.retain((item) => {
       if (item.queueState?.isCancelled !== true) return true;
@@ -235,12 +245,15 @@ export class WatchQueue {
     if (run.isLarge && !this.#isClosed) this.#heldRevisions.add(events);
   }
 
-  /** It has left the queue, and is sent or not wanted. */
+  /** Releases the memory charged for a response that has left the queue, whether it was sent or dropped. */
   #release(item: QueueItem): void {
     if (item.queueState && item.run.isLarge) this.#heldRevisions.remove(item.run.events());
   }
 
-  /** Events for a watcher whose last response still waits go out in that, if it does not become too large. */
+  /**
+   * Merges events into the watcher's last queued response. Returns false if there is none, if a control response was
+   * queued after it, or if it would become too large.
+   */
   #tryMerge(last: QueuedEvents | undefined, events: readonly Event[], revision: Revision): boolean {
     if (last?.controlsBefore !== this.#controlCount) return false;
     const run = this.#buildRun(last.run, events, revision);
@@ -256,7 +269,7 @@ export class WatchQueue {
     return (this.#lastBuiltRun = new EventRun(previous, events, revision));
   }
 
-  /** The response that is next, which no longer counts as its watcher's. */
+  /** Builds the next response to send, and subtracts it from its watcher's queued totals. */
   #takeResponse(item: QueuedEvents): WatchResponse {
     const { queueState, run } = item;
     this.#batcher.onResponse(queueState, run.eventCount);
@@ -278,7 +291,7 @@ export class WatchQueue {
     };
   }
 
-  /** Thousands of watchers are often told of the same revision. */
+  /** Returns the header for a revision. It is cached, because thousands of watchers often get the same revision. */
   #headerAt(revision: Revision): ResponseHeader {
     const { node } = this.#options;
     if (this.#cachedHeader?.revision !== revision) this.#cachedHeader = { revision, header: headerOf(node, revision) };
@@ -294,11 +307,11 @@ export class WatchQueue {
     this.#sendLoop().catch(this.#options.onBug);
   }
 
-  /** So much more waits. */
+  /** Adds newly queued bytes and events to the totals. */
   #countQueued(queueState: WatcherQueueState | undefined, bytes: number, events: number): void {
     this.#queuedBytes += bytes;
     this.#reportBacklog();
-    // Somebody waits for an answer without events.
+    // End the batching delay if the client is waiting for a control response, or if too much is queued.
     if (!queueState || this.#queuedBytes > MAX_DELAYED_BYTES) this.#batcher.wake();
     if (!queueState) return;
     queueState.queuedBytes += bytes;
@@ -306,7 +319,10 @@ export class WatchQueue {
     this.#countEvents(events);
   }
 
-  /** What is beyond the limit is one revision, which `#held` counts. */
+  /**
+   * Reports the queue's size to the sender, capped at the limit. The excess is a single revision, which
+   * `#heldRevisions` accounts for.
+   */
   #reportBacklog(): void {
     const objectBytes = Math.min(this.#queuedEvents * EVENT_OBJECT_BYTES, 2 * MAX_QUEUED_BYTES);
     this.#sender.setBacklog(Math.min(this.#queuedBytes, MAX_QUEUED_BYTES) + objectBytes);
@@ -317,9 +333,9 @@ export class WatchQueue {
     this.#stats.pendingEvents += delta;
   }
 
-  /** Sends the queue in order, at the speed of its reader. */
+  /** Sends the queued responses in order, as fast as the client reads. */
   async #sendLoop(): Promise<void> {
-    // What arrives in this turn goes out together.
+    // Wait, so that responses queued in this event-loop iteration are sent together.
     await Promise.resolve();
     const mayDelay = this.#sentControlCount === this.#controlCount && this.#queuedBytes <= MAX_DELAYED_BYTES;
     const delay = this.#batcher.beforeRound(mayDelay ? this.#queue.length : 0);

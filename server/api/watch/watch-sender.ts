@@ -9,13 +9,16 @@ import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
 import { withPreviousValues } from "./previous-values.ts";
 
-/** Bytes of several revisions that go into one response. Many clients take no message above 4 MiB. */
+/** The maximum size of a response that merges several revisions. Many clients reject messages above 4 MiB. */
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
 
-/** Events that a stream answers for while it waits for room. Many streams may wait with the same ones, which count once. */
+/**
+ * The events that are charged to a stream while it waits for memory. Many streams may wait with the same events, which
+ * are charged only once.
+ */
 const chargedEvents = new WeakSet<Event>();
 
-/** How a watcher wants its responses. */
+/** The response options that a watcher requested. */
 export interface WatchResponseOptions {
   readonly wantsPrevious: boolean;
   readonly wantsFragments: boolean;
@@ -24,7 +27,7 @@ export interface WatchResponseOptions {
 export interface WatchSenderOptions {
   readonly node: Node;
   readonly call: StreamCall<WatchRequest, WatchResponse>;
-  /** A response above this is split for those who want that. */
+  /** A response larger than this is split into fragments for watchers that request it. */
   readonly fragmentBytes: number;
 }
 
@@ -35,7 +38,7 @@ export interface WatchSenderOptions {
 export class WatchSender {
   readonly #options: WatchSenderOptions;
   readonly #memory: CallMemory | undefined;
-  /** What the response at hand takes. */
+  /** The memory reserved for the response that is being built. */
   #responseBytes = 0;
   #backlogBytes = 0;
   #isDraining = false;
@@ -47,18 +50,24 @@ export class WatchSender {
     this.#memory = options.call.consumer?.memory;
   }
 
-  /** Whether this stream may hold more than it does. */
+  /** Whether the memory budget allows this stream to hold more than it does now. */
   get hasMemoryBudget(): boolean {
     return !this.#isWaiting && (this.#memory?.hasBudget(0) ?? true);
   }
 
-  /** How much is queued. It counts while the client does not keep up: this stream may soon be the last one to hold it. */
+  /**
+   * Sets the size of the queue. It is charged while the client is not keeping up, because this stream may soon be the
+   * last one that holds those events.
+   */
   setBacklog(bytes: number): void {
     this.#backlogBytes = bytes;
     if (this.#isDraining) this.#reserve(this.#responseBytes);
   }
 
-  /** Sends a response of about so many bytes. Undefined: it is sent, and the next one may follow at once. */
+  /**
+   * Sends a response whose estimated size is `bytes`. Returns undefined if it has been sent and the next one may follow
+   * immediately, and otherwise a promise to wait for.
+   */
   send(
     response: WatchResponse,
     bytes: number,
@@ -89,8 +98,8 @@ export class WatchSender {
   }
 
   /**
-   * Adds what each key was before. That may make a response many times larger than it was, so it goes out as several where it tells of
-   * several revisions.
+   * Adds each key's previous value and sends the response. That can make a response many times larger, so one that
+   * covers several revisions may be split into several responses.
    */
   async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<void> {
     const { node } = this.#options;
@@ -109,7 +118,7 @@ export class WatchSender {
         from,
       );
       while (typeof completed === "number") {
-        // Streams that held something while they wait could wait for each other.
+        // Flush first, because streams that held memory while waiting for more could deadlock.
         await flush();
         await this.#waitForMemory(completed, response);
         if (this.#isFinished) return;
@@ -180,7 +189,7 @@ export class WatchSender {
   }
 }
 
-/** The events of one revision at a time. */
+/** Yields the events grouped by revision. */
 function* byRevision(events: readonly Event[]): Generator<Event[]> {
   for (let from = 0, index = 1; index <= events.length; index++) {
     if (index < events.length && events[index]?.kv?.modRevision === events[from]?.kv?.modRevision) continue;

@@ -21,14 +21,18 @@ export function watchService(node: Node, access: Access, limits: WatchLimits): I
         stream.close();
       }
       if (!call.isCancelled) return;
-      // A request may still wait for its login, and counts as abandoned for as long as this runs.
+      // A request may still be waiting for authentication. It is counted as abandoned only while this handler runs, so
+      // wait for it.
       await Promise.allSettled([serving]);
       throw new DomainError("watch-canceled");
     },
   };
 }
 
-/** Why a watch is not permitted, in the words of etcd; undefined: it is. At once while auth is off. */
+/**
+ * Returns the reason why a watch is denied, in etcd's wording, or undefined if it is permitted. Returns synchronously
+ * while auth is disabled.
+ */
 type DenialCheck = (request: WatchCreateRequest) => string | undefined | Promise<string | undefined>;
 
 async function serve(
@@ -48,11 +52,11 @@ async function serve(
         stream.requestProgress();
         break;
       case undefined:
-        // etcd passes over a request that it does not know.
+        // etcd ignores a request of an unknown type.
         break;
     }
     await stream.readyForRequest();
   }
-  // The client has half-closed; its watchers go on until it leaves.
+  // The client has half-closed the stream. Its watchers continue until it disconnects.
   await stream.closed;
 }

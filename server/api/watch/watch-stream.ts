@@ -14,13 +14,16 @@ import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchQueue } from "./watch-queue.ts";
 
-/** The id in answers that belong to no watcher. */
+/** The watch ID in responses that belong to no watcher. */
 const NO_WATCH = -1n;
-/** Ten percent at most, so that streams do not all notify at once. */
+/**
+ * The progress interval is extended by up to ten percent, so that streams do not all send notifications at the same
+ * time.
+ */
 const PROGRESS_JITTER = 0.1;
-/** What a watcher takes besides its keys, roughly. */
+/** The approximate memory of a watcher, in addition to its keys. */
 const WATCHER_BYTES = 1024;
-/** And its id alone. */
+/** The approximate memory of a watch ID that is kept without its watcher. */
 const ID_BYTES = 128;
 
 /** The state of one Watch stream: creates and cancels its watchers, and sends their progress notifications. */
@@ -28,9 +31,14 @@ export class WatchStream {
   readonly #node: Node;
   readonly #stats: Node["stats"]["watches"];
   #watches = new IdMap<Watcher>();
-  /** Ids of watchers that compaction has ended: as in etcd they are taken until the client cancels them, too. */
+  /**
+   * The IDs of watchers that a compaction has canceled. As in etcd, they stay in use until the client cancels them too.
+   */
   readonly #compacted = new IdMap<true>();
-  /** Those that may not have seen everything. Clients ask for progress often, and a stream may have ten thousands of watchers. */
+  /**
+   * The watchers that may be behind. They are tracked separately, because clients request progress often and a stream
+   * may have tens of thousands of watchers.
+   */
   readonly #unsynced = new Set<Watcher>();
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
@@ -49,7 +57,7 @@ export class WatchStream {
   #isNotifyingProgress = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
-  /** Resolves when the client is gone; rejects with a bug. */
+  /** Resolves when the call is canceled. Rejects if sending fails because of a bug. */
   readonly closed: Promise<void>;
 
   constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
@@ -83,7 +91,10 @@ export class WatchStream {
     });
   }
 
-  /** `denial` says why the client may not watch this. */
+  /**
+   * Creates a watcher, or responds with the reason for rejecting it. `denial` is set if the client lacks permission to
+   * watch these keys.
+   */
   create(request: WatchCreateRequest, denial?: string): void {
     if (this.#isClosed) return;
     const key = watchStartKey(request);
@@ -93,7 +104,7 @@ export class WatchStream {
       return;
     }
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
-    // The hub has its keys once more, as text.
+    // The watch hub keeps a second copy of the keys, as strings.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
     const watch = new Watcher(this.#queue, this.#owner, { id, request, bytes });
     this.#watches.set(id, watch);
@@ -109,12 +120,12 @@ export class WatchStream {
     watch.handle = this.#node.watch(target, Number(request.startRevision), watch);
   }
 
-  /** Resolves when the client has taken enough of the answers for another request to be looked at. */
+  /** Resolves when the client has read enough responses for another request to be processed. */
   readyForRequest(): Promise<void> {
     return this.#queue.waitForCapacity();
   }
 
-  /** An unknown id gets no answer. */
+  /** Cancels a watcher. An unknown ID gets no response. */
   cancel(id: bigint): void {
     const watch = this.#watches.get(id);
     if (watch) {
@@ -126,9 +137,9 @@ export class WatchStream {
     this.#queue.push({ watchId: id, canceled: true });
   }
 
-  /** Answered only if every watcher has seen everything; kube-apiserver relies on it. */
+  /** Sends a progress response, but only if every watcher has received all events. kube-apiserver relies on that. */
   requestProgress(): void {
-    // One of them says whether all are being told of a large revision just now.
+    // Checking any one watcher shows whether a large revision is currently being delivered to all of them.
     const [firstWatcher] = this.#watches.values();
     if (!firstWatcher?.handle?.isSynced) return;
     for (const watch of this.#unsynced) {
@@ -148,7 +159,10 @@ export class WatchStream {
     this.#watches = new IdMap();
   }
 
-  /** A client may leave hundreds of thousands behind. Until it is their turn they are told of events that go nowhere. */
+  /**
+   * Removes watchers in time slices, because a client may leave hundreds of thousands behind. Until a watcher is
+   * removed, it still receives events, which are discarded.
+   */
   #removeAll(watches: Iterator<Watcher>): void {
     const pace = new Pace();
     for (let next = watches.next(); !next.done; next = watches.next()) {
@@ -202,7 +216,7 @@ export class WatchStream {
   }
 }
 
-/** An empty key stands for the first one that there can be. */
+/** Returns the key at which a watch starts. An empty key stands for the smallest possible key. */
 export function watchStartKey({ key }: WatchCreateRequest): Uint8Array {
   return key.length === 0 ? Uint8Array.of(0) : key;
 }

@@ -4,11 +4,11 @@ import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
 import type { WatchHandle, WatchSink } from "../../replica/store/watchers.ts";
 import { createWatcherQueueState, type WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 
-/** What a stream wants to know of its watchers. */
+/** The callbacks through which a watcher notifies its stream. */
 export interface WatcherOwner {
-  /** It may not have seen everything. */
+  /** Called when the watcher may have fallen behind. */
   onBehind(watch: Watcher): void;
-  /** It is no more, which its client is told next. */
+  /** Called when a compaction has canceled the watcher, just before its client is notified. */
   onCompacted(watch: Watcher): void;
 }
 
@@ -16,9 +16,9 @@ export interface WatcherOwner {
 export class Watcher implements WatchSink {
   readonly queueState: WatcherQueueState;
   readonly #queue: WatchQueue;
-  /** Something was sent since the last progress notification was due. */
+  /** Whether a response was sent since the last progress notification was due. */
   hasRecentResponse = true;
-  /** The memory that it takes. */
+  /** The memory that this watcher uses. */
   readonly bytes: number;
   readonly wantsProgress: boolean;
   handle: WatchHandle | undefined;
