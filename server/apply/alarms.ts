@@ -6,7 +6,9 @@ import type { WriteBuffer } from "../backend/write-buffer.ts";
 
 const EMPTY = new Uint8Array();
 
-/** Which members have raised which alarms. The row's key is the whole alarm, its value is empty. */
+/**
+ * The active alarms of all members. Each is stored as a row whose key is the encoded alarm and whose value is empty.
+ */
 export class Alarms {
   readonly #buffer: WriteBuffer;
   readonly #raised = new Map<string, AlarmMember>();
@@ -15,13 +17,13 @@ export class Alarms {
     this.#buffer = buffer;
   }
 
-  /** A row of bucket `alarm`. */
+  /** Loads a row of the `alarm` bucket. */
   load(key: Uint8Array): void {
     const alarm = fromBinary(AlarmMemberSchema, key);
     this.#raised.set(alarmKey(alarm), alarm);
   }
 
-  /** All alarms of a type; NONE means of any. */
+  /** Returns all alarms of a type. NONE matches every type. */
   list(type: AlarmType): readonly AlarmMember[] {
     return [...this.#raised.values()].filter(({ alarm }) => type === AlarmType.NONE || alarm === type);
   }
@@ -35,7 +37,7 @@ export class Alarms {
     return this.#raised.has(alarmKey(alarmOf(memberId, type)));
   }
 
-  /** Whether it was not raised before. */
+  /** Raises an alarm. Returns false if it was already active. */
   raise(alarm: AlarmMember): boolean {
     const isNew = !this.#raised.has(alarmKey(alarm));
     if (isNew) this.#buffer.put("alarm", toBinary(AlarmMemberSchema, alarm), EMPTY);
@@ -43,7 +45,7 @@ export class Alarms {
     return isNew;
   }
 
-  /** Whether it was raised. */
+  /** Clears an alarm. Returns false if it was not active. */
   clear(alarm: AlarmMember): boolean {
     const wasRaised = this.#raised.delete(alarmKey(alarm));
     if (wasRaised) this.#buffer.delete("alarm", toBinary(AlarmMemberSchema, alarm));
@@ -51,7 +53,7 @@ export class Alarms {
   }
 }
 
-/** An alarm of a member. */
+/** Builds the protobuf message for a member's alarm. */
 export function alarmOf(memberID: NodeId, alarm: AlarmType): AlarmMember {
   return { $typeName: "etcdserverpb.AlarmMember", memberID, alarm };
 }

@@ -7,46 +7,49 @@ import type { Fetching } from "../mvcc/fetching.ts";
 import type { Operation } from "./operation.ts";
 import type { Fact, ResponseMessage } from "./outcome.ts";
 
-/** What applying one operation leads to. A refused operation throws a DomainError instead, and changes nothing. */
+/** The result of applying one operation. A rejected operation throws a DomainError instead, and changes nothing. */
 export interface Applied {
   readonly response: Deferred<ResponseMessage> | undefined;
   readonly changes: readonly KeyChange[];
   readonly facts: readonly Fact[];
-  /** Set where the operation takes effect and is answered with an error all the same. */
+  /** Set if the operation takes effect but its client still gets an error. */
   readonly fault: Fault | undefined;
   /**
-   * Writes the keys that have been worked out: it decides nothing and cannot fail. Undefined where no key changes: what
-   * else there is takes one turn, and everything that may fail comes before the first change there.
+   * Writes the evaluated key changes. It makes no decisions and cannot fail. Undefined if no key changes. Such
+   * operations run in one event-loop iteration, and do everything that may fail before their first change.
    */
   readonly write?: () => Slices<void> | undefined;
 }
 
-/** What an operation is applied with, besides the state. */
+/** The inputs for applying an operation, other than the state. */
 export interface ApplyContext {
-  /** Of the entry. */
+  /** The index of the log entry. */
   readonly index: Index;
-  /** Monotonic, for lease expiry. */
+  /** Monotonic time, used for lease expiry. */
   readonly nowMs: number;
-  /** Somebody on this member waits for the answer; else reads need not be done. */
+  /** Whether a request on this member is waiting for the response. If none is, reads can be skipped. */
   readonly isWaiting: boolean;
-  /** On whose behalf: what the entry's header says. */
+  /** The user who made the request, from the entry's header. */
   readonly username: string;
   readonly authRevision: bigint;
 }
 
-/** An operation that is worked out already, or the work. Most puts need no pauses, and a generator costs more than they do. */
+/**
+ * An operation's result, or a generator that computes it. Most puts never need to yield, and a generator costs more
+ * than the put itself.
+ */
 export type Applying = Applied | Fetching<Applied>;
 
-/** Whether nothing is left to work out. */
+/** Checks whether the result is already available, as opposed to a generator that must still run. */
 export function isEvaluated(applying: Applying): applying is Applied {
   return "changes" in applying;
 }
 
-/** One link of the chain: guards refuse or pass on, the last one works it out. */
+/** One link in the apply chain. A guard rejects the operation or passes it on, and the last link evaluates it. */
 export type Apply = (operation: Operation, context: ApplyContext) => Applying;
 
-/** Puts a concern in front of an applier (etcd apply/uber_applier.go: corrupt → capped → auth → quota → backend). */
+/** Wraps an applier with a check (etcd apply/uber_applier.go: corrupt → capped → auth → quota → backend). */
 export type Guard = (next: Apply) => Apply;
 
-/** Nothing to answer and nothing happened. */
+/** The result of an operation that has no response and no effect. */
 export const EMPTY_RESULT: Applied = { response: undefined, changes: [], facts: [], fault: undefined };

@@ -22,12 +22,12 @@ const FIELDS = [
 ] as const satisfies readonly (keyof InternalRaftRequest)[];
 type Field = (typeof FIELDS)[number];
 
-/** A request to the auth store, by the name of its field. */
+/** A request to the auth store, tagged with the name of its field in the log entry. */
 export type AuthCommand = {
   readonly [F in Field]: { readonly name: F; readonly request: NonNullable<InternalRaftRequest[F]> };
 }[Field];
 
-/** The request to the auth store that an entry holds; undefined: none. */
+/** Returns the entry's request to the auth store, or undefined if it has none. */
 export function authCommandOf(entry: InternalRaftRequest): AuthCommand | undefined {
   for (const name of FIELDS) {
     const request = entry[name];

@@ -11,8 +11,9 @@ import {
 import type { Operation } from "./operation.ts";
 
 /**
- * Judges each entry by the permissions as they are when it is applied, for the user that its header names and the revision at
- * which that user was recognized: whatever was changed in between counts (etcd apply/apply_auth.go).
+ * Checks each entry against the permissions at the time it is applied. The entry's header gives the user and the auth
+ * revision at which that user was authenticated, so any change since then is taken into account (etcd
+ * apply/apply_auth.go).
  */
 export function authGuard(sources: PermissionSources): Guard {
   return (next) => (operation, context) => {
@@ -38,7 +39,7 @@ function check(sources: PermissionSources, operation: Operation, caller: Caller)
       return checkLeaseWritable(sources, caller, operation.request.ID);
     case "auth":
       return checkCommand(sources, operation.command, caller);
-    // The services have checked these before they proposed them, and members propose them themselves.
+    // The services check these before proposing them. Members also propose them on their own behalf.
     case "compaction":
     case "lease-grant":
     case "lease-checkpoint":
@@ -51,7 +52,10 @@ function check(sources: PermissionSources, operation: Operation, caller: Caller)
   }
 }
 
-/** Root may ask anything; everybody may log in, and see themselves and their own roles. */
+/**
+ * Checks an auth request. Root may make any request. Other users may log in, and read their own user and their own
+ * roles.
+ */
 function checkCommand({ auth: { rights } }: PermissionSources, { name, request }: AuthCommand, caller: Caller): void {
   const isAllowedWithoutRoot =
     name === "authenticate" ||

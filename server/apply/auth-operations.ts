@@ -10,13 +10,13 @@ import type { Applied } from "./applier.ts";
 import type { AuthCommand } from "./auth-command.ts";
 import type { Fact, ResponseMessage } from "./outcome.ts";
 
-/** Where the store of keys stands, and the entry of the log that is applied. */
+/** The current revision of the key-value store, and the index of the log entry that is being applied. */
 export interface AuthPosition {
   readonly revision: Revision;
   readonly index: Index;
 }
 
-/** Does what a request to the auth store says; whether its caller may ask that has been checked. */
+/** Executes a request to the auth store. The caller's permission has already been checked. */
 export function applyAuth(auth: AuthStore, command: AuthCommand, position: AuthPosition): Applied {
   const header = revisionHeader(position.revision);
   switch (command.name) {
@@ -124,7 +124,10 @@ function status(auth: AuthStore): AuthStatusResponse {
   return { $typeName: "etcdserverpb.AuthStatusResponse", enabled: auth.isEnabled, authRevision };
 }
 
-/** Every member notes a simple token. A signed one is made by the member that was asked, which proposes no prefix then. */
+/**
+ * Applies a login. Every member records a simple token. A signed token is issued by the member that received the
+ * request, which proposes an empty prefix in that case.
+ */
 function authenticate(
   auth: AuthStore,
   { name: username, simpleToken: prefix }: InternalAuthenticateRequest,

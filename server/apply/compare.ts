@@ -8,23 +8,26 @@ import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
 import { compareHolds, type ComparedKey } from "../proto/compare-holds.ts";
 import { Compare_CompareTarget as CompareTarget, type Compare } from "../proto/gen/rpc_pb.js";
 
-/** What compares read, and how far they have come with their slice. */
+/** The data that compares read, and the tracker of their current time slice. */
 export interface CompareSource {
   readonly view: RangeView;
   readonly records: RecordCache;
   readonly pace: Pace;
 }
 
-/** Keys that are compared between two pauses: their records may all have to be fetched. */
+/** The number of keys that are compared in one time slice. All of their records may have to be fetched. */
 const SLICE_KEYS = 500;
 
-/** Whether all compares hold; none at all do. */
+/** Checks whether all compares hold. An empty list holds. */
 export function* allComparesHold(source: CompareSource, compares: readonly Compare[]): Fetching<boolean> {
   for (const compare of compares) if (!(yield* holdsForAllKeys(source, compare))) return false;
   return true;
 }
 
-/** Whether it holds for all keys that it names; where there are none, whether it holds for a missing one. */
+/**
+ * Checks whether a compare holds for every key in its range. If the range has no keys, the compare is evaluated against
+ * a missing key.
+ */
 function* holdsForAllKeys({ view, records, pace }: CompareSource, compare: Compare): Fetching<boolean> {
   const revision = view.currentRevision;
   const range = keyRange(compare.key, compare.rangeEnd);
@@ -55,12 +58,15 @@ function visitOne({ index }: RangeView, { from }: KeyRange, visit: (history: Key
   if (history) visit(history);
 }
 
-/** The others the index knows. */
+/** Checks whether a compare needs the stored records. All targets other than value and lease are in the index. */
 export function needsRecords({ target }: Compare): boolean {
   return target === CompareTarget.VALUE || target === CompareTarget.LEASE;
 }
 
-/** Compares that need the record look at one field of it, and may look at those of all keys. */
+/**
+ * Wraps a record for a value or lease compare. Fields are decoded on demand, because a compare reads only one field but
+ * may cover all keys.
+ */
 function comparedKeyFromRecord(record: Uint8Array): ComparedKey {
   return {
     version: 0,

@@ -14,7 +14,7 @@ const REFUSED: ReadonlySet<Operation["kind"]> = new Set([
   "lease-revoke",
 ] as const);
 
-/** While any member's data is known to be corrupt, nothing touches keys or leases. */
+/** Rejects operations on keys and leases while any member has a CORRUPT alarm. */
 export function corruptGuard(alarms: Alarms): Guard {
   return (next) => (operation, context) => {
     if (REFUSED.has(operation.kind) && alarms.has(AlarmType.CORRUPT)) throw new DomainError("corrupt");

@@ -8,7 +8,7 @@ import { lengthDelimitedSize, varintSize, type WireWriter } from "../proto/wire.
 
 const TAG = { header: 0x0a, deleted: 0x10, prevKvs: 0x1a } as const;
 
-/** The answer to a deletion whose caller wants to have what was deleted. */
+/** The response to a DeleteRange request that has `prev_kv` set. */
 export class DeleteWireResponse extends WireResponse implements DeleteRangeResponse {
   readonly $typeName = "etcdserverpb.DeleteRangeResponse";
   header: ResponseHeader;
@@ -17,7 +17,7 @@ export class DeleteWireResponse extends WireResponse implements DeleteRangeRespo
   #headerBytes: Uint8Array = new Uint8Array();
   #prevKvs: KeyValue[] | undefined;
 
-  /** The records of all that were deleted; there is at least one. */
+  /** `records` holds the records of all deleted keys, and must not be empty. */
   constructor(header: ResponseHeader, records: readonly Uint8Array[]) {
     super();
     this.header = header;

@@ -9,7 +9,7 @@ import type { StateMachine } from "./state-machine.ts";
 
 const SLICE_KEYS = 5000;
 
-/** Whether a request may delete more keys than it names. */
+/** Checks whether a request deletes a key range, and so may delete more keys than it names. */
 export function deletesRange(request: DeleteRangeRequest | TxnRequest): boolean {
   if ("rangeEnd" in request) return request.rangeEnd.length > 0;
   return request.success.some(opDeletesRange) || request.failure.some(opDeletesRange);

@@ -1,4 +1,7 @@
-/** A committed entry could not be worked out: a bug. Nothing has changed; `cause` says what was thrown. */
+/**
+ * Thrown when a bug prevents a committed entry from being evaluated. The state is unchanged, and `cause` holds the
+ * original error.
+ */
 export class EntryFailure extends Error {
   override readonly name = "EntryFailure";
 

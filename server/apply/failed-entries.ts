@@ -3,13 +3,13 @@ import { PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
 import { readUint64, uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 
-/** Entries remembered, at most: the newest. */
+/** The maximum number of failed entries that are recorded. The newest are kept. */
 const MAX_ENTRIES = 64;
 const INDEX_BYTES = 8;
 
 /**
- * Entries of the log that changed nothing because no member could work them out. They outlast a restart, since a member
- * that comes to such an entry later asks the others what became of it.
+ * The log entries that changed nothing because the members failed to evaluate them. The list is persisted across
+ * restarts, because a member that reaches such an entry later asks its peers for their result.
  */
 export class FailedEntries {
   readonly #buffer: WriteBuffer;
@@ -29,7 +29,10 @@ export class FailedEntries {
     this.#divergedAt = readUint64(row);
   }
 
-  /** An entry that this member has applied and most others could not: its data is another, also after a restart. */
+  /**
+   * The index of an entry that this member applied but most others could not. This member's data has then diverged, and
+   * the record of that survives a restart.
+   */
   get divergedAt(): Index | undefined {
     return this.#divergedAt;
   }
@@ -39,7 +42,7 @@ export class FailedEntries {
     this.#buffer.put(PRIVATE, PRIVATE_ROWS.divergedAt, uint64Bytes(index));
   }
 
-  /** In ascending order. */
+  /** The indexes of the failed entries, in ascending order. */
   get list(): readonly Index[] {
     return this.#indexes;
   }

@@ -5,13 +5,19 @@ import type { Lessor } from "../lease/lessor.ts";
 import { deletionBytes, INDEX_SHARE, MIN_DELETION_BYTES, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 
-/** Leases are on V8's heap, which may use only half of the memory. A start must give up before the heap is full. */
+/**
+ * Leases are on V8's heap, which may use only half of the memory. They get extra weight, so that startup aborts before
+ * the heap is full.
+ */
 const LOADED_LEASE_WEIGHT = 1.5;
-/** However large the index is, the value cache keeps this part of its limit. */
+/** The value cache keeps this fraction of its limit, however large the index is. */
 const MIN_CACHE_SHARE = 1 / 8;
-/** A deletion may use this part of the unused memory, because the garbage of the previous one may still be there. */
+/**
+ * A deletion may use only this fraction of the unused memory, because the previous deletion's garbage may not have been
+ * collected yet.
+ */
 const DELETION_SHARE = 1 / 2;
-/** Rows that wait for a flush may use this part of the free memory. */
+/** Rows that wait for a flush may use this fraction of the free memory. */
 const BUFFER_SHARE = 1 / 4;
 
 interface IndexMemoryComponents {
@@ -21,8 +27,8 @@ interface IndexMemoryComponents {
 }
 
 /**
- * Divides a member's memory for data among the key index with the leases, the value cache, and deletions in progress.
- * Every figure costs O(1). They differ between members, so none of them may decide what an entry changes.
+ * Divides a member's data memory among the key index and leases, the value cache, and deletions in progress. Every
+ * figure is computed in O(1). The figures differ between members, so they must never affect what an entry changes.
  */
 export class IndexMemory {
   readonly #components: IndexMemoryComponents;
@@ -49,12 +55,12 @@ export class IndexMemory {
     return this.bytes >= this.limitBytes;
   }
 
-  /** The part of its limit that the value cache may use. It shrinks once the index is half full. */
+  /** The fraction of its limit that the value cache may use. It shrinks once the index is half full. */
   get cacheShare(): number {
     return Math.max(MIN_CACHE_SHARE, Math.min(1, 2 * (1 - this.bytes / this.limitBytes)));
   }
 
-  /** How much the deletions of one request may use until they are flushed. */
+  /** The memory that the deletions of one request may use until they are flushed. */
   get freeBytes(): number {
     const { mvcc, lessor } = this.#components;
     const unusedBytes = this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes;
@@ -83,13 +89,16 @@ export class IndexMemory {
     this.#hasCausedAlarm = true;
   }
 
-  /** Whether the part of a store that has been loaded fits. `pendingBytes` is for keys that are not attached yet. */
+  /**
+   * Checks whether the data loaded so far fits in memory. `pendingBytes` covers keys that are not attached to their
+   * leases yet.
+   */
   fitsLoaded(pendingBytes: number): boolean {
     const { mvcc, lessor } = this.#components;
     return mvcc.index.bytes + (lessor.memory.bytes + pendingBytes) * LOADED_LEASE_WEIGHT <= this.#dataBytes;
   }
 
-  /** Throws unless `fitsLoaded`, so that the member explains itself before the kernel kills it. */
+  /** Throws unless `fitsLoaded` is true, so that the member exits with a clear error before the kernel kills it. */
   checkLoaded(pendingBytes: number): void {
     if (this.fitsLoaded(pendingBytes)) return;
     const { mvcc, lessor } = this.#components;

@@ -5,7 +5,7 @@ import type { LeaseId } from "../base/ids.ts";
 import type { Lessor } from "../lease/lessor.ts";
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
 
-/** What permissions are looked up in. */
+/** The state that permission checks read. */
 export interface PermissionSources {
   readonly auth: AuthStore;
   readonly lessor: Lessor;
@@ -14,8 +14,9 @@ export interface PermissionSources {
 const SINGLE_KEY = new Uint8Array();
 
 /**
- * A put needs to write its key, and to read it where it wants the former value. Attached to a lease, it needs to write all
- * of the lease's keys: else its user could attach keys to a lease that it may not revoke (etcd apply/apply_auth.go).
+ * Checks the permissions for a put. It needs write permission for its key, and read permission if it requests the
+ * previous value. A put with a lease also needs write permission for all of the lease's keys. Otherwise a user could
+ * attach keys to a lease that the user may not revoke (etcd apply/apply_auth.go).
  */
 export function checkPutPermitted(sources: PermissionSources, caller: Caller, request: PutRequest): void {
   const { rights } = sources.auth;
@@ -25,25 +26,31 @@ export function checkPutPermitted(sources: PermissionSources, caller: Caller, re
   if (request.prevKv) rights.checkRead(caller, keys);
 }
 
-/** Deleting is writing; wanting the former values is reading as well. */
+/**
+ * Checks the permissions for a deletion. It needs write permission, and also read permission if it requests the
+ * previous values.
+ */
 export function checkDeletePermitted({ auth }: PermissionSources, caller: Caller, request: DeleteRangeRequest): void {
   auth.rights.checkWrite(caller, request);
   if (request.prevKv) auth.rights.checkRead(caller, request);
 }
 
-/** All compares and all operations of both branches, whichever runs. */
+/** Checks the permissions for all compares and for all operations of both branches, regardless of which branch runs. */
 export function checkTxnPermitted(sources: PermissionSources, caller: Caller, request: TxnRequest): void {
   for (const compare of request.compare) sources.auth.rights.checkRead(caller, compare);
   for (const operation of request.success) checkOperation(sources, caller, operation);
   for (const operation of request.failure) checkOperation(sources, caller, operation);
 }
 
-/** Writing to a lease, which is revoking or renewing it, needs to write every key of it. Whether it exists is not told. */
+/**
+ * Checks for write permission on every key of a lease, which is required to revoke or renew it. The check does not
+ * reveal whether the lease exists.
+ */
 export function checkLeaseWritable(sources: PermissionSources, caller: Caller, lease: LeaseId): void {
   checkLeaseKeys(sources, caller, lease, "write");
 }
 
-/** Learning a lease's keys needs to read every one of them. */
+/** Checks for read permission on every key of a lease, which is required to list its keys. */
 export function checkLeaseReadable(sources: PermissionSources, caller: Caller, lease: LeaseId): void {
   checkLeaseKeys(sources, caller, lease, "read");
 }
@@ -56,7 +63,7 @@ function checkLeaseKeys(
 ): void {
   const { rights } = auth;
   if (rights.isAdmin(caller)) return;
-  // All that a verdict depends on besides the key.
+  // The cache key covers everything that the result depends on, other than the attached key itself.
   const cacheKey = `${accessType} ${String(auth.revision)} ${String(caller.revision)} ${caller.username}`;
   lessor.checkKeys(lease, cacheKey, (name) => {
     const keys = { key: bytesOf(name), rangeEnd: SINGLE_KEY };

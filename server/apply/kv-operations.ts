@@ -22,19 +22,22 @@ import type { WriteTxn } from "../mvcc/write-txn.ts";
 import type { Lessor } from "../lease/lessor.ts";
 import { DeleteWireResponse } from "./delete-wire-response.ts";
 
-/** What operations on keys need besides the transaction. */
+/** The state that key operations need in addition to the transaction. */
 export interface KvContext {
   readonly lessor: Lessor;
   readonly records: RecordCache;
 }
 
-/** Refuses a put within a txn that cannot be done, before anything is written. */
+/** Validates a put within a txn, before anything is written. */
 export function checkPut(view: RangeView, context: KvContext, request: PutRequest): void {
   if (view.compatibility.txnPutReportsMissing === "key") checkKeyExists(view, request);
   checkSinglePut(view, context, request);
 }
 
-/** The same for a put of its own: etcd looks for the lease first then, so that is what is told if both are missing. */
+/**
+ * Validates a standalone put. etcd checks the lease first in this case, so lease-not-found is returned if both the
+ * lease and the key are missing.
+ */
 export function checkSinglePut(view: RangeView, context: KvContext, request: PutRequest): void {
   checkLease(context, request);
   checkKeyExists(view, request);
@@ -48,7 +51,7 @@ function checkLease({ lessor }: KvContext, { lease }: PutRequest): void {
   if (lease !== 0n && !lessor.lookup(lease)) throw new DomainError("lease-not-found");
 }
 
-/** The value that a put writes: its own, or the one that the key has. */
+/** Returns the value that a put writes: the request's value, or the key's current value if `ignoreValue` is set. */
 export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutRequest): Fetching<Uint8Array> {
   const previous = request.ignoreValue ? liveVersion(txn, request.key) : undefined;
   if (!previous) return request.value;
@@ -56,7 +59,7 @@ export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutR
   return recordValue(must(record, "an existing key has a record"));
 }
 
-/** Writes a key that `checkPut` has let pass. */
+/** Executes a put that has passed `checkPut`. */
 export function put(
   txn: WriteTxn,
   { lessor, records }: KvContext,
@@ -75,7 +78,7 @@ export function put(
   };
 }
 
-/** Deletes what is there; nothing is fine, too. */
+/** Deletes the keys in a range. It is not an error if there are none. */
 export function* deleteRange(
   txn: WriteTxn,
   { records }: KvContext,
@@ -97,18 +100,18 @@ export function* deleteRange(
   };
 }
 
-/** The present version of a key that has a value. */
+/** Returns the current version of a key, or undefined if the key does not exist. */
 export function liveVersion({ index }: RangeView, key: Uint8Array): KeyVersion | undefined {
   const history = index.get(byteString(key));
   return history?.isAlive ? history.newest() : undefined;
 }
 
-/** An answer without a key. */
+/** Builds a Put response without a previous key-value pair. */
 export function putResponse(header: ResponseHeader): PutResponse {
   return { $typeName: "etcdserverpb.PutResponse", header };
 }
 
-/** An answer that says how many, and not which. */
+/** Builds a DeleteRange response with the number of deleted keys, but without their previous values. */
 export function deletionResponse(header: ResponseHeader, deleted: bigint): DeleteRangeResponse {
   return { $typeName: "etcdserverpb.DeleteRangeResponse", header, deleted, prevKvs: [] };
 }

@@ -4,7 +4,9 @@ import type { Alarms } from "./alarms.ts";
 import type { Guard } from "./applier.ts";
 import { quotaCost } from "./quota.ts";
 
-/** While any member is out of space, nothing that adds data is applied; deleting and compacting go on. */
+/**
+ * Rejects operations that add data while any member has a NOSPACE alarm. Deletions and compactions are still applied.
+ */
 export function noSpaceGuard(alarms: Alarms): Guard {
   return (next) => (operation, context) => {
     if (alarms.has(AlarmType.NOSPACE) && quotaCost(operation) > 0) throw new DomainError("no-space");

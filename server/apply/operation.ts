@@ -17,7 +17,10 @@ import type {
 } from "../proto/gen/rpc_pb.js";
 import { authCommandOf, type AuthCommand } from "./auth-command.ts";
 
-/** What a log entry asks for, as a closed union: the message has a field for each kind, of which one is set. */
+/**
+ * The request in a log entry, as a discriminated union. The protobuf message has a field for each kind, of which one is
+ * set.
+ */
 export type Operation =
   | { readonly kind: "range"; readonly request: RangeRequest }
   | { readonly kind: "put"; readonly request: PutRequest }
@@ -32,14 +35,14 @@ export type Operation =
   | { readonly kind: "member-attributes"; readonly request: MemberAttributes }
   | { readonly kind: "downgrade-info"; readonly request: DowngradeInfoSetRequest }
   | { readonly kind: "auth"; readonly command: AuthCommand }
-  /** Nothing that changes state: a version test, or a request of a kind that is not known. */
+  /** A request that changes no state: a version test, or a request of an unknown kind. */
   | { readonly kind: "none" };
 
 type MemberAttributes = Pick<ClusterMemberAttrSetRequest, "memberID"> & {
   readonly memberAttributes?: { readonly name: string; readonly clientUrls: readonly string[] } | undefined;
 };
 
-/** The one operation that a request holds. */
+/** Returns the operation that a request holds. */
 export function operationOf(request: InternalRaftRequest): Operation {
   if (request.put) return { kind: "put", request: request.put };
   if (request.txn) return { kind: "txn", request: request.txn };
@@ -65,7 +68,7 @@ function authOperation(request: InternalRaftRequest): Operation | undefined {
   return command && { kind: "auth", command };
 }
 
-/** The two requests of the 2.x API that 3.x members ever wrote for themselves; old logs hold them. */
+/** Converts the only two v2 API requests that etcd 3.x members wrote for their own use. Old logs contain them. */
 function legacyOperation({ Method: method, Path: path, Val: value }: Request): Operation | undefined {
   if (method !== "PUT") return undefined;
   if (path === "/0/version") return { kind: "cluster-version", request: { ver: value } };

@@ -34,7 +34,7 @@ import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
 import type { MembershipFact } from "../cluster/membership-fact.ts";
 
-/** What a request in the log can be answered with. Headers carry the revision only. */
+/** The possible responses to a request in the log. Their headers carry only the revision. */
 export type ResponseMessage =
   | RangeResponse
   | PutResponse
@@ -66,45 +66,51 @@ type AuthResponse =
   | AuthRoleGrantPermissionResponse
   | AuthRoleRevokePermissionResponse;
 
-/** Something that happened while applying and that concerns others: the edge logs it and acts on it. */
+/**
+ * An event that occurred while an entry was applied and that affects other components. The code outside the state
+ * machine logs it and acts on it.
+ */
 export type Fact =
   | { readonly kind: "lease-granted"; readonly id: LeaseId; readonly ttlSeconds: number }
   | { readonly kind: "lease-revoked"; readonly id: LeaseId }
   | {
       readonly kind: "compaction-scheduled";
       readonly revision: Revision;
-      /** -1 if there was none. */
+      /** The revision of the previous compaction, or -1 if there was none. */
       readonly previousRevision: Revision;
-      /** The caller wants the answer only when the rows are gone. */
+      /** Whether the response must wait until the compacted rows have been deleted. */
       readonly isPhysical: boolean;
     }
   | { readonly kind: "alarm-raised" | "alarm-cleared"; readonly alarm: AlarmMember }
   | { readonly kind: "auth-enabled" | "auth-disabled" }
-  /** Its simple token is valid from now on. */
+  /** A user logged in. The simple token is valid from this entry on. */
   | { readonly kind: "logged-in"; readonly username: string; readonly token: string }
-  /** Tokens that the user got before are not valid any more. */
+  /** All tokens that were issued to the user earlier are invalid. */
   | { readonly kind: "tokens-invalidated"; readonly username: string }
-  /** A write went through, but this member's database is beyond its quota: raise NOSPACE. */
+  /** A write was applied, but this member's database exceeds its quota. The member should raise NOSPACE. */
   | { readonly kind: "quota-exceeded"; readonly costBytes: number; readonly isCurrent: boolean }
   | MembershipFact;
 
-/** What became of one entry of the log. */
+/** The result of applying one log entry. */
 export interface Outcome {
   readonly index: Index;
-  /** Undefined where there is nothing to answer (an empty entry, a membership fact) and with a fault. */
+  /**
+   * Undefined if the entry has no response, such as an empty entry or a membership update, or if it was rejected with a
+   * fault.
+   */
   readonly response: Deferred<ResponseMessage> | undefined;
   readonly fault: Fault | undefined;
-  /** All of one revision, in their order; empty if no key changed. */
+  /** The key changes in order, all at one revision. Empty if no key changed. */
   readonly changes: readonly KeyChange[];
   /** The store's revision after this entry. */
   readonly revision: Revision;
   readonly facts: readonly Fact[];
 }
 
-/** What became of a configuration change: `effective` is what raft has to be told. */
+/** The result of applying a configuration change. `effective` must be passed to Raft. */
 export interface ConfOutcome<Change extends ConfChange | ConfChangeV2 = ConfChange | ConfChangeV2> {
   readonly index: Index;
-  /** The change itself, or with its node ids zeroed if it is refused. */
+  /** The change itself, or a copy with its node IDs zeroed if it was rejected. */
   readonly effective: Change;
   readonly fault: Fault | undefined;
   readonly facts: readonly Fact[];

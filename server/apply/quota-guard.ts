@@ -5,8 +5,8 @@ import type { Fact } from "./outcome.ts";
 import { quotaCost, type Quota } from "./quota.ts";
 
 /**
- * Reports a write that does not fit in the quota. The write is applied all the same, because the other members apply it
- * and sizes differ between members. Its client gets an error, unless a running compaction may still free enough space.
+ * Reports a write that does not fit in the quota. The write is still applied, because the other members apply it and
+ * sizes differ between members. Its client gets an error, unless a running compaction may still free enough space.
  */
 export function quotaGuard(quota: Quota, mvcc: Mvcc): Guard {
   return (next) => (operation, context) => {

@@ -7,7 +7,7 @@ import type { Operation } from "./operation.ts";
 const PUT_OVERHEAD = 256;
 const LEASE_COST = 64;
 
-/** What an operation may add to the database, roughly; 0 for one that adds nothing. */
+/** Estimates how many bytes an operation may add to the database. Returns 0 for an operation that adds nothing. */
 export function quotaCost(operation: Operation): number {
   if (operation.kind === "put") return putCost(operation.request);
   if (operation.kind === "txn") return txnCost(operation.request);
@@ -27,13 +27,15 @@ export class Quota {
     this.#quotaBytes = quotaBytes;
   }
 
-  /** The used share of whichever limit is fuller. It is above 1 for a member that is over a limit. */
+  /**
+   * The used fraction of whichever limit is closer to being reached. It is above 1 for a member that is over a limit.
+   */
   get usedShare(): number {
     const sizeShare = this.#quotaBytes > 0 ? this.#sizes.dbSize / this.#quotaBytes : 0;
     return Math.max(sizeShare, this.#memory.bytes / this.#memory.limitBytes);
   }
 
-  /** Whether an operation with this `quotaCost` fits. */
+  /** Checks whether an operation with this `quotaCost` fits. */
   fits(costBytes: number): boolean {
     if (costBytes === 0) return true;
     return !this.#memory.isFull && (this.#quotaBytes <= 0 || this.#sizes.dbSize + costBytes < this.#quotaBytes);

@@ -2,13 +2,13 @@ import { DomainError } from "../base/domain-error.ts";
 import { recordBytes } from "../mvcc/key-version.ts";
 import type { RangePlan } from "../mvcc/range-plan.ts";
 
-/** What the ranges of one transaction may bring together; the one that exceeds it is the last one. */
+/** The maximum total size of the ranges in one transaction. No further range is read after the one that exceeds it. */
 const MAX_BYTES = 1024 * 1024 * 1024;
 
 /**
- * What the ranges of one transaction have left to bring. A request of some kilobytes may ask thousands of times for all keys:
- * every member would work that out, and run out of memory. The transaction itself is not touched by it, only its answer: whether
- * there is one to be made is not the same on all members.
+ * Limits how much data the ranges of one transaction may read. A request of a few kilobytes can read all keys thousands
+ * of times, and every member would run out of memory evaluating it. The limit affects only the response, never the
+ * transaction's changes, because members differ in whether they build a response.
  */
 export class RangeAllowance {
   #remainingBytes = MAX_BYTES;
@@ -21,7 +21,7 @@ export class RangeAllowance {
     this.#remainingBytes -= recordBytes(neededVersions);
   }
 
-  /** To be asked before an answer is made of ranges. Fault: response-too-large. */
+  /** Throws response-too-large if the limit has been exceeded. Call it before building a response from ranges. */
   check(): void {
     if (!this.isUsedUp) return;
     const detail =

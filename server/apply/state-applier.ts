@@ -41,7 +41,7 @@ import { TxnResponseCache } from "./txn-response-cache.ts";
 import { RangeAllowance } from "./range-allowance.ts";
 import { checkTxn, choosePath, executeTxn } from "./txn.ts";
 
-/** What operations change. */
+/** The replicated state that operations modify. */
 export interface State {
   readonly auth: AuthStore;
   readonly mvcc: Mvcc;
@@ -50,7 +50,7 @@ export interface State {
   readonly alarms: Alarms;
 }
 
-/** The end of the chain: works out what the operation says. */
+/** Returns the last link of the apply chain, which evaluates the operation against the state. */
 export function stateApplier(state: State): Apply {
   return (operation, context) => {
     switch (operation.kind) {
@@ -81,7 +81,7 @@ export function stateApplier(state: State): Apply {
 
 type SlicedKind = "put" | "range" | "delete-range" | "txn" | "lease-revoke" | "none";
 
-/** Operations that touch no keys: they check and encode, and then change what they have to. */
+/** Applies an operation that touches no keys. Each one validates and encodes first, and only then changes the state. */
 function applySynchronously(
   state: State,
   operation: Exclude<Operation, { readonly kind: SlicedKind }>,
@@ -116,7 +116,7 @@ function applySynchronously(
   }
 }
 
-/** A transaction whose changes have been worked out. */
+/** Returns the result for a transaction whose changes have been evaluated but not yet written. */
 function writeResult(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>): Applied {
   return { response, changes: txn.changes, facts: [], fault: undefined, write: () => mvcc.commit(txn) };
 }
@@ -129,7 +129,7 @@ function applyPut({ mvcc, lessor }: State, request: PutRequest): Applying {
   return writeResult(mvcc, txn, put(txn, context, request, request.value));
 }
 
-/** A put of the value that the key has, which may have to be fetched. */
+/** Applies a put that keeps the key's current value, which may have to be fetched. */
 function* putExistingValue(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<Applied> {
   const txn = mvcc.beginWrite();
   const value = yield* valueOfPut(txn, context, request);
@@ -171,7 +171,7 @@ function* applyTxn({ mvcc, lessor }: State, request: TxnRequest, { isWaiting }: 
   });
 }
 
-/** Deletes the attached keys in their order, in one revision, then the lease. */
+/** Revokes a lease. Deletes its attached keys in key order and in one revision, and then the lease itself. */
 function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slices<Applied> {
   if (!lessor.lookup(id)) throw new DomainError("lease-not-found");
   const txn = mvcc.beginWrite();

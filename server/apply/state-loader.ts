@@ -18,15 +18,15 @@ import type { Alarms } from "./alarms.ts";
 import type { FailedEntries } from "./failed-entries.ts";
 import type { IndexMemory } from "./index-memory.ts";
 
-/** Where a loaded store stands. */
+/** The Raft position and configuration that were recovered from a store. */
 export interface RecoveredState {
-  /** 0 for a store without one. */
+  /** The consistent index, or 0 if the store has none. */
   readonly index: Index;
   readonly term: Term;
   readonly confState: ConfState | undefined;
 }
 
-/** What the rows are handed to. */
+/** The components that the rows are loaded into. */
 export interface LoadTargets {
   readonly mvcc: Mvcc;
   readonly lessor: Lessor;
@@ -39,13 +39,17 @@ export interface LoadTargets {
   readonly indexMemory: IndexMemory;
 }
 
-/** Each packing visits the whole index, so a store that keeps outgrowing the memory gets only this many. */
+/**
+ * The limit on packing the index during a load that keeps exceeding the memory. Each packing visits the whole index.
+ */
 const MAX_EARLY_PACKINGS = 8;
 
-/** `writtenDbSize`: what the store's own row says of its size; 0 without one. */
+/**
+ * Called when loading is complete. `writtenDbSize` is the database size recorded in the store, or 0 if there is none.
+ */
 type OnFinish = (recovered: RecoveredState, writtenDbSize: number) => void;
 
-/** Takes all rows of a store, under their store keys and in their order, into an empty state. */
+/** Loads all rows of a store into an empty state. The rows must arrive with their store keys, in key order. */
 export class StateLoader {
   readonly #targets: LoadTargets;
   readonly #keys: MvccLoader;
@@ -61,13 +65,13 @@ export class StateLoader {
   }
 
   row(storeKey: Uint8Array, value: Uint8Array): void {
-    // Nearly all rows are records; they are read where they lie.
+    // Nearly all rows are records, which are read in place.
     if (storeKey[0] === KEY_PREFIX) return this.#keys.row(storeKey, 1, value);
     const { bucket, key } = splitBucketKey(storeKey);
     this.bucketRow(bucket, key, value);
   }
 
-  /** A page of the saved index, before the records that come after it. */
+  /** Loads a page of the saved index. The pages must be loaded before the records that are newer than the index. */
   indexPage(page: Uint8Array): void {
     this.#keys.loadIndexPage(page);
   }
@@ -85,7 +89,7 @@ export class StateLoader {
     indexMemory.checkLoaded(pendingBytes);
   }
 
-  /** The same for rows that come by bucket, as those of a snapshot. */
+  /** Loads a row that is identified by its bucket and key, as in a snapshot. */
   bucketRow(bucket: AnyBucket, key: Uint8Array, value: Uint8Array): void {
     const { lessor, membership, alarms, auth, failedEntries } = this.#targets;
     switch (bucket) {
@@ -115,7 +119,10 @@ export class StateLoader {
     }
   }
 
-  /** After the last row. `saved`: up to where the saved index was, and the last compaction that it had seen, if there were pages. */
+  /**
+   * Completes the load. Call it after the last row. If index pages were loaded, `saved` gives the saved index's
+   * revision and the last compaction that it includes.
+   */
   *finish(saved?: { readonly revision: Revision; readonly compactRevision: Revision }): Slices<RecoveredState> {
     const { mvcc, lessor, auth, sizes, storageVersion } = this.#targets;
     auth.finishLoading();

@@ -139,8 +139,8 @@ export class StateMachine {
    * Applies one committed entry. An empty entry has no request and only advances the position. The caller must apply
    * entries in order, once each, and one at a time, and pass the outcome's changes and revision to `watchHub.notify`.
    *
-   * Throws an EntryFailure if a bug keeps the entry from being evaluated. Call `passOver` if the members agree to skip
-   * it.
+   * Throws an EntryFailure if a bug keeps the entry from being evaluated. Call `skipFailedEntry` if the members agree
+   * to skip it.
    */
   *apply(entry: EntryPosition, request: InternalRaftRequest | undefined, options: ApplyOptions): Fetching<Outcome> {
     assert(entry.index > this.#position.index, "no entry is applied twice");

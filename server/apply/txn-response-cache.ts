@@ -7,11 +7,11 @@ import { deletionResponse, putResponse } from "./kv-operations.ts";
 type DeferredResponseOp = Deferred<ResponseOp>;
 
 /**
- * Answers within one transaction that hold no keys. They differ in little, so those that are alike are one object, which is
- * encoded once: a transaction may have tens of thousands.
+ * Caches the responses within one transaction that contain no keys. They have few variants, so identical responses
+ * share one object, which is encoded once. A transaction may have tens of thousands of them.
  */
 export class TxnResponseCache {
-  /** The one that the answers are for; it moves with the first change. */
+  /** The revision of the cached responses. It advances with the transaction's first change. */
   #revision: Revision = -1;
   #put: DeferredResponseOp | undefined;
   #deletion: DeferredResponseOp | undefined;
@@ -37,7 +37,7 @@ export class TxnResponseCache {
   }
 }
 
-/** An answer as a transaction holds it. */
+/** Wraps a response in a `ResponseOp`, the element type of a Txn response. */
 export function responseOp(response: ResponseOp["response"]): ResponseOp {
   return { $typeName: "etcdserverpb.ResponseOp", response };
 }

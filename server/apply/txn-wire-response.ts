@@ -17,14 +17,14 @@ import { encodePutResponse } from "../proto/put-codec.ts";
 import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
 
 const TAG = { header: 0x0a, succeeded: 0x10, responses: 0x1a } as const;
-/** Answers encoded between two pauses. */
+/** The number of responses that are encoded in one time slice. */
 const SLICE_RESPONSES = 500;
-/** An answer of so many bytes is followed by a pause. */
+/** Encoding yields after a response of at least this size. */
 const LARGE_RESPONSE_BYTES = 64 * 1024;
 
 type Encode = (response: Message) => Uint8Array;
 
-/** Of each kind of answer in a transaction: its tag there, and its codec. */
+/** The field tag and the encoder for each kind of response in a transaction. */
 const RESPONSE_CODECS: Record<NonNullable<ResponseOp["response"]["case"]>, readonly [tag: number, encode: Encode]> = {
   responseRange: [0x0a, generatedEncoder(RangeResponseSchema)],
   responsePut: [0x12, (response) => encodePutResponse(response as PutResponse)],
@@ -32,24 +32,24 @@ const RESPONSE_CODECS: Record<NonNullable<ResponseOp["response"]["case"]>, reado
   responseTxn: [0x22, generatedEncoder(TxnResponseSchema)],
 };
 
-/** An answer in a transaction, on its way to the wire; length: without tag and length of its own. */
+/** The response to one operation, ready to be written. `length` excludes its own tag and length prefix. */
 interface MeasuredResponse {
   readonly tag: number;
   readonly length: number;
   readonly body: WireResponse | Uint8Array;
 }
 
-/** The answer to a transaction. */
+/** The response to a transaction, which can be encoded in time slices. */
 export class TxnWireResponse extends WireResponse implements TxnResponse {
   readonly $typeName = "etcdserverpb.TxnResponse";
   header: ResponseHeader;
   readonly succeeded: boolean;
   readonly responses: ResponseOp[];
   #headerBytes: Uint8Array = new Uint8Array();
-  /** Undefined for an operation that has no answer. */
+  /** One element per operation. It is undefined for an operation that has no response. */
   #parts: readonly (MeasuredResponse | undefined)[] = [];
 
-  /** A nested one has revision 0 in its header, as etcd's has. */
+  /** A nested transaction has revision 0 in its header, as in etcd. */
   constructor(succeeded: boolean, responses: ResponseOp[], header = revisionHeader(0)) {
     super();
     this.succeeded = succeeded;
@@ -60,7 +60,7 @@ export class TxnWireResponse extends WireResponse implements TxnResponse {
   *measure(): Slices<number> {
     this.#headerBytes = encodeHeader(this.header);
     const parts: (MeasuredResponse | undefined)[] = [];
-    // Answers that are alike are one object.
+    // Identical responses share one object, which is measured only once.
     const measuredByResponse = new Map<ResponseOp, MeasuredResponse | undefined>();
     let size = lengthDelimitedSize(this.#headerBytes.length) + (this.succeeded ? 2 : 0);
     for (const response of this.responses) {

@@ -15,24 +15,24 @@ import type { RangeAllowance } from "./range-allowance.ts";
 import { TxnWireResponse } from "./txn-wire-response.ts";
 import { checkPut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 
-/** Which branch a txn takes, and the txns nested in that branch by their place in it. */
+/** The branch that a txn takes, and the paths of the txns nested in that branch, keyed by their position in it. */
 export interface TxnPath {
   readonly isSuccess: boolean;
   readonly nested: ReadonlyMap<number, TxnPath>;
 }
 
-/** What the operations of a branch are done with. */
+/** The context in which the operations of a branch are executed. */
 export interface TxnContext extends KvContext {
   readonly pace: Pace;
   readonly responseCache: TxnResponseCache;
-  /** Ranges are left out where nobody waits for their answer. */
+  /** Whether ranges are skipped, because no request is waiting for the response. */
   readonly skipsRanges: boolean;
   readonly allowance: RangeAllowance;
 }
 
 const NOTHING_NESTED: ReadonlyMap<number, TxnPath> = new Map();
 
-/** Chooses the branches of a txn and of all that are nested in them, before anything is written. */
+/** Chooses the branches of a txn and of all its nested txns, before anything is written. */
 export function* choosePath(source: CompareSource, txn: TxnRequest): Fetching<TxnPath> {
   const isSuccess = yield* allComparesHold(source, txn.compare);
   const operations = branch(txn, isSuccess);
@@ -45,7 +45,7 @@ export function* choosePath(source: CompareSource, txn: TxnRequest): Fetching<Tx
   return { isSuccess, nested };
 }
 
-/** Refuses a txn of which any chosen operation cannot be done: it is all or nothing. */
+/** Rejects a txn if any operation on its chosen path is invalid, because a txn is atomic. */
 export function* checkTxn(
   view: RangeView,
   context: KvContext & { readonly pace: Pace },
@@ -60,7 +60,10 @@ export function* checkTxn(
   }
 }
 
-/** Does the chosen operations, which `checkTxn` has let pass. The header is for the outermost txn alone. */
+/**
+ * Executes the chosen operations, which must have passed `checkTxn`. The caller sets the header, because only the
+ * outermost txn has a revision in it.
+ */
 export function* executeTxn(
   txn: WriteTxn,
   context: TxnContext,
@@ -76,7 +79,7 @@ export function* executeTxn(
   return combineResponses(parts, path.isSuccess, context);
 }
 
-/** A txn of ranges only, against any view. */
+/** Executes a txn that contains only ranges against the given view. */
 export function* readTxn(
   view: RangeView,
   { records, pace, allowance }: Pick<TxnContext, "records" | "pace" | "allowance">,
@@ -98,7 +101,7 @@ export function* readTxn(
   return new TxnWireResponse(path.isSuccess, responses, revisionHeader(view.currentRevision));
 }
 
-/** Whether nothing but ranges can happen, so that it need not go through the log. */
+/** Checks whether both branches contain only ranges. Such a txn does not need to go through the log. */
 export function isReadOnly({ success, failure }: TxnRequest): boolean {
   return success.every(isRange) && failure.every(isRange);
 }
@@ -108,8 +111,8 @@ function isRange({ request }: RequestOp): boolean {
 }
 
 /**
- * A put or a deletion of one key whose answer holds no key either: what large txns are made of. Undefined, and nothing is done,
- * for any other.
+ * Executes a put or a single-key deletion whose response contains no keys. Large txns consist of such operations. For
+ * any other operation, does nothing and returns undefined.
  */
 function tryExecuteSimpleOp(
   txn: WriteTxn,
@@ -160,7 +163,10 @@ function* executeOp(
   }
 }
 
-/** Planned now, while the transaction stands where it does; its records are fetched for the answer. */
+/**
+ * Plans a range immediately, against the transaction's current state. Its records are fetched later, when the response
+ * is built.
+ */
 function* rangeOp(
   txn: WriteTxn,
   { records, allowance }: TxnContext,
@@ -184,7 +190,7 @@ function branch(txn: TxnRequest, isSuccess: boolean): readonly RequestOp[] {
   return isSuccess ? txn.success : txn.failure;
 }
 
-/** One answer out of many. */
+/** Combines the responses of the operations into one Txn response. */
 function combineResponses(
   parts: readonly Deferred<ResponseOp>[],
   succeeded: boolean,

@@ -4,7 +4,7 @@ import type { Mvcc } from "../mvcc/mvcc.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import { needsRecords } from "./compare.ts";
 
-/** Limits on what is fetched ahead at a time. */
+/** The limits on one batch of prefetched records. */
 const MAX_RECORDS = 64;
 const MAX_BYTES = 256 * 1024;
 

@@ -5,7 +5,7 @@ import type { AuthRecords } from "./auth-records.ts";
 import type { Caller } from "./caller.ts";
 import { PermissionRanges, type RequestKeyRange } from "./permission-ranges.ts";
 
-/** The user and the role that may do everything. */
+/** The name of the user and of the role that have all permissions. */
 export const ROOT = "root";
 
 interface UserRanges {
@@ -13,32 +13,35 @@ interface UserRanges {
   readonly write: PermissionRanges;
 }
 
-/** Who may do what. Every check passes while auth is off, and throws the fault that etcd answers with while it is on. */
+/**
+ * Checks users' permissions. While auth is disabled, every check passes. While it is enabled, a failed check throws the
+ * same fault as etcd.
+ */
 export class AccessRights {
   readonly #records: AuthRecords;
-  /** Of users that have asked since the last change. */
+  /** The cached permission ranges of the users that were checked since users or roles last changed. */
   #ranges = new LargeMap<UserRanges>();
 
   constructor(records: AuthRecords) {
     this.#records = records;
   }
 
-  /** Users or roles are different now. */
+  /** Clears the cached permission ranges. Call it whenever users or roles change. */
   clearCache(): void {
     this.#ranges = new LargeMap();
   }
 
-  /** Faults: user-empty, auth-old-revision, permission-denied. */
+  /** Throws unless the caller may read the keys. Faults: user-empty, auth-old-revision, permission-denied. */
   checkRead(caller: Caller, keys: RequestKeyRange): void {
     this.#check(caller, keys, "read");
   }
 
-  /** Faults: user-empty, auth-old-revision, permission-denied. */
+  /** Throws unless the caller may write the keys. Faults: user-empty, auth-old-revision, permission-denied. */
   checkWrite(caller: Caller, keys: RequestKeyRange): void {
     this.#check(caller, keys, "write");
   }
 
-  /** Faults: user-empty, user-not-found, permission-denied. */
+  /** Throws unless the caller has the root role. Faults: user-empty, user-not-found, permission-denied. */
   checkAdmin(caller: Caller): void {
     if (!this.#records.isEnabled) return;
     if (caller.username === "") throw new DomainError("user-empty");
@@ -47,7 +50,7 @@ export class AccessRights {
     if (!user.roles.includes(ROOT)) throw new DomainError("permission-denied");
   }
 
-  /** Whether `checkAdmin` passes. */
+  /** Returns whether `checkAdmin` would pass. */
   isAdmin({ username }: Caller): boolean {
     return !this.#records.isEnabled || (username !== "" && this.hasRole(username, ROOT));
   }

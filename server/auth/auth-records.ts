@@ -9,10 +9,13 @@ import { RoleSchema, UserSchema, type Role, type User } from "../proto/gen/auth_
 import { escapeInvalidStrings } from "../proto/escape-invalid-strings.ts";
 import { sortNames, nameBytes, decodeName } from "./name-order.ts";
 
-/** The buckets whose rows these are. */
+/** The buckets that hold auth data. */
 export type AuthBucket = "auth" | "authRoles" | "authUsers";
 
-/** Users and roles whose names are not UTF-8 in their rows, as they are called here. Only etcd 3.6 and earlier write such rows. */
+/**
+ * The users and roles whose stored names are not valid UTF-8, listed by their decoded names. Only etcd 3.6 and earlier
+ * write such rows.
+ */
 export interface UnreadableNames {
   readonly users: readonly string[];
   readonly roles: readonly string[];
@@ -22,13 +25,14 @@ const ON = Uint8Array.of(1);
 const OFF = Uint8Array.of(0);
 
 /**
- * Users, roles, whether auth is on, and its revision: all in memory, and in etcd's rows. Records are replaced, never changed.
+ * Holds the users, the roles, the enabled flag and the auth revision. All are kept in memory and stored in etcd's row
+ * format. Records are replaced, never modified in place.
  */
 export class AuthRecords {
   readonly #buffer: WriteBuffer;
   readonly #users = new LargeMap<User>();
   readonly #roles = new LargeMap<Role>();
-  /** The keys of rows that are not the bytes of their names, by those names. */
+  /** The original row keys of names that are not valid UTF-8, keyed by decoded name. */
   readonly #unreadable = { authUsers: new LargeMap<Uint8Array>(), authRoles: new LargeMap<Uint8Array>() };
   #isEnabled = false;
   #revision = 0;
@@ -45,7 +49,7 @@ export class AuthRecords {
     return this.#revision;
   }
 
-  /** A row of one of the three buckets. */
+  /** Loads a row of one of the three auth buckets. */
   load(bucket: AuthBucket, key: Uint8Array, value: Uint8Array): void {
     if (bucket === "auth") {
       if (equalBytes(key, AUTH.enabled)) this.#isEnabled = equalBytes(value, ON);
@@ -81,12 +85,12 @@ export class AuthRecords {
     return this.#users.values();
   }
 
-  /** In the order of their rows. */
+  /** The user names, sorted by their bytes like their rows. */
   get userNames(): string[] {
     return sortNames(this.#users.keys());
   }
 
-  /** In the order of their rows. */
+  /** The role names, sorted by their bytes like their rows. */
   get roleNames(): string[] {
     return sortNames(this.#roles.keys());
   }
@@ -116,7 +120,10 @@ export class AuthRecords {
     this.#deleteRow("authRoles", name);
   }
 
-  /** Under both keys that read as this name: a row that stayed would bring the record back at the next start. */
+  /**
+   * Deletes the rows under both keys that can decode to this name. A remaining row would bring the record back at the
+   * next start.
+   */
   #deleteRow(bucket: "authRoles" | "authUsers", name: string): void {
     this.#buffer.delete(bucket, nameBytes(name));
     const key = this.#unreadable[bucket].get(name);
@@ -126,7 +133,10 @@ export class AuthRecords {
   }
 }
 
-/** Roles whose names are not UTF-8 get the names and the order that they have where the grants came by the log. */
+/**
+ * Decodes a user's row. Role names that are not valid UTF-8 get the same names and order as on a member that applied
+ * the grants from the log.
+ */
 function decodeUser(row: Uint8Array): User {
   try {
     return fromBinary(UserSchema, row);

@@ -27,8 +27,9 @@ import { isValidPermission } from "./permission-ranges.ts";
 const EMPTY = new Uint8Array();
 
 /**
- * Users, roles and what they may do (etcd auth/store.go). Synchronous and deterministic: hashes and tokens are made by
- * whoever proposes. Each change of users and roles, and switching auth off, makes a new revision; a refused one changes nothing.
+ * Manages users, roles and permissions (etcd auth/store.go). It is synchronous and deterministic, because the proposing
+ * member generates password hashes and tokens. Each change to users or roles increments the auth revision, and so does
+ * disabling auth. A rejected request changes nothing.
  */
 export class AuthStore {
   readonly #records: AuthRecords;
@@ -39,12 +40,14 @@ export class AuthStore {
     this.rights = new AccessRights(this.#records);
   }
 
-  /** A row of one of the three buckets. */
+  /** Loads a row of one of the three auth buckets. */
   load(bucket: AuthBucket, key: Uint8Array, value: Uint8Array): void {
     this.#records.load(bucket, key, value);
   }
 
-  /** After the last row. A store that never had auth is at revision 1 from its start on, as etcd's. */
+  /**
+   * Completes the load. Call it after the last row. As in etcd, a store that has never used auth starts at revision 1.
+   */
   finishLoading(): void {
     if (this.#records.revision === 0) this.#records.bumpRevision();
     this.rights.clearCache();
@@ -58,7 +61,7 @@ export class AuthStore {
     return this.#records.revision;
   }
 
-  /** Whether it was off. Faults: root-user-not-exist, root-role-not-exist. */
+  /** Enables auth. Returns false if it was already enabled. Faults: root-user-not-exist, root-role-not-exist. */
   enable(): boolean {
     if (this.isEnabled) return false;
     const root = this.#records.user(ROOT);
@@ -68,7 +71,7 @@ export class AuthStore {
     return true;
   }
 
-  /** Whether it was on. */
+  /** Disables auth. Returns false if it was already disabled. */
   disable(): boolean {
     if (!this.isEnabled) return false;
     this.#records.setEnabled(false);
@@ -76,14 +79,17 @@ export class AuthStore {
     return true;
   }
 
-  /** Refuses to log in whoever cannot by a password; the password itself was checked before. Faults: auth-not-enabled, auth-failed. */
+  /**
+   * Throws unless the user can log in with a password. The password itself was verified earlier. Faults:
+   * auth-not-enabled, auth-failed.
+   */
   checkLogin(name: string): void {
     if (!this.isEnabled) throw new DomainError("auth-not-enabled");
     const user = this.#records.user(name);
     if (!user || hasNoPassword(user)) throw new DomainError("auth-failed");
   }
 
-  /** The hash that a user's password is to be compared with. Faults: auth-not-enabled, auth-failed, no-password-user. */
+  /** Returns the hash to verify a user's password against. Faults: auth-not-enabled, auth-failed, no-password-user. */
   passwordHashOf(name: string): Uint8Array {
     if (!this.isEnabled) throw new DomainError("auth-not-enabled");
     const user = this.#records.user(name);
@@ -92,19 +98,19 @@ export class AuthStore {
     return user.password;
   }
 
-  /** Fault: user-not-found. */
+  /** Returns the user with this name. Fault: user-not-found. */
   user(name: string): User {
     const user = this.#records.user(name);
     if (!user) throw new DomainError("user-not-found");
     return user;
   }
 
-  /** In the order of their bytes. */
+  /** The user names, sorted by their bytes. */
   get userNames(): string[] {
     return this.#records.userNames;
   }
 
-  /** In the order of their bytes. */
+  /** The role names, sorted by their bytes. */
   get roleNames(): string[] {
     return this.#records.roleNames;
   }
@@ -113,7 +119,10 @@ export class AuthStore {
     return this.#records.unreadableNames;
   }
 
-  /** What a role grants; root may do everything whatever its row says. Fault: role-not-found. */
+  /**
+   * Returns a role's permissions. The root role has all permissions, regardless of its stored row. Fault:
+   * role-not-found.
+   */
   permissionsOf(name: string): readonly Permission[] {
     const role = this.#role(name);
     return name === ROOT ? [rootPermission()] : role.keyPermission;
@@ -141,10 +150,10 @@ export class AuthStore {
     this.#putUser({ ...user, password: hasNoPassword(user) ? EMPTY : requirePasswordHash(hashedPassword) });
   }
 
-  /** A role that the user has already is no change. Faults: user-not-found, role-not-found. */
+  /** Grants a role to a user. Does nothing if the user already has it. Faults: user-not-found, role-not-found. */
   grantRole(username: string, role: string): void {
     const user = this.user(username);
-    // The role of root need not exist.
+    // The root role can be granted even if it does not exist.
     if (role !== ROOT) this.#role(role);
     if (user.roles.includes(role)) return;
     this.#putUser({ ...user, roles: sortNames([...user.roles, role]) });
@@ -165,7 +174,7 @@ export class AuthStore {
     this.#putRole(create(RoleSchema, { name: nameBytes(name) }));
   }
 
-  /** Takes it from its users as well. Faults: invalid-auth-management, role-not-found. */
+  /** Deletes a role and revokes it from all its users. Faults: invalid-auth-management, role-not-found. */
   deleteRole(name: string): void {
     if (this.isEnabled && name === ROOT) throw new DomainError("invalid-auth-management");
     this.#role(name);
@@ -215,9 +224,13 @@ export class AuthStore {
   }
 }
 
-/** In the order of keys; a permission for the same keys takes the new type. */
+/**
+ * Returns the permissions with `granted` added, sorted by key. An existing permission for the same range gets the new
+ * type instead.
+ */
 function withPermission(permissions: readonly Permission[], granted: Permission): Permission[] {
-  // etcd looks at the first permission that begins at the key and no further; others for the same keys stay beside it.
+  // etcd checks only the first permission that starts at the key. Later permissions for the same range are kept as
+  // duplicates.
   const index = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);
   const found = permissions[index];
   if (found && hasSameKeyRange(found, granted)) return permissions.with(index, granted);
@@ -232,12 +245,18 @@ function withoutRole(user: User, role: string): User {
   return { ...user, roles: user.roles.filter((name) => name !== role) };
 }
 
-/** A user from before etcd 3.4 has no options, and a password. */
+/**
+ * Checks whether a user was created without a password. A user from before etcd 3.4 has no options, and always has a
+ * password.
+ */
 function hasNoPassword({ options }: User): boolean {
   return options?.noPassword ?? false;
 }
 
-/** Empty where none came: nothing matches it then. */
+/**
+ * Decodes a request's password hash, or throws if it is malformed. A missing hash decodes to an empty one, which no
+ * password matches.
+ */
 function requirePasswordHash(text: string): Uint8Array {
   const hash = decodePasswordHash(text);
   if (!hash) throw new DomainError("no-password-user");

@@ -1,8 +1,11 @@
 import { bytesOf } from "../base/byte-string.ts";
 
-/** The bytes of a bcrypt text as requests in the log carry it, which is base64 (RFC 4648 §4); undefined: that is none. */
+/**
+ * Decodes a bcrypt hash from base64 (RFC 4648 §4), the encoding that requests in the log use. Returns undefined if the
+ * text is not valid base64.
+ */
 export function decodePasswordHash(text: string): Uint8Array | undefined {
-  // Go's decoder passes over line ends.
+  // Go's decoder ignores line breaks.
   const digits = text.replaceAll(/[\r\n]/g, "");
   if (digits.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(digits)) return undefined;
   return bytesOf(atob(digits));

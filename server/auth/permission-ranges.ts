@@ -1,32 +1,35 @@
 import { byteString, type ByteString } from "../base/byte-string.ts";
 import { must } from "../base/assert.ts";
 
-/** Keys with from ≤ key < to; `to` undefined: all keys from `from` on. */
+/** The keys with from ≤ key < to. If `to` is undefined, the interval has no upper bound. */
 interface Interval {
   readonly from: ByteString;
   readonly to: ByteString | undefined;
 }
 
-/** The key, or the range of keys, that a permission or a request names, as the wire says it. */
+/** The key or key range of a permission or a request, as the protobuf messages represent it. */
 export interface RequestKeyRange {
   readonly key: Uint8Array;
-  /** Empty: the one key. One zero byte: from the key on. */
+  /** Empty for a single key. A single zero byte means all keys from `key` on. */
   readonly rangeEnd: Uint8Array;
 }
 
 /**
- * Keys that somebody may touch: the union of any number of permissions. Ranges that overlap or meet count as one, so that
- * a request may span what two roles grant (etcd auth/range_perm_cache.go).
+ * The keys that a user may access: the union of any number of permissions. Overlapping and adjacent ranges are merged,
+ * so that a request may span the ranges of two roles (etcd auth/range_perm_cache.go).
  */
 export class PermissionRanges {
-  /** In order, none overlapping or meeting another. */
+  /** The intervals in sorted order. No two overlap or are adjacent. */
   readonly #merged: readonly Interval[];
 
   constructor(granted: readonly RequestKeyRange[]) {
     this.#merged = merge(granted.map(intervalOf).filter(({ from, to }) => to === undefined || from < to));
   }
 
-  /** Whether all of it is granted. A range that ends before it begins needs its first key alone. */
+  /**
+   * Checks whether the whole range is granted. For a range that ends before it begins, only its first key must be
+   * granted.
+   */
   covers(keys: RequestKeyRange): boolean {
     const { from, to } = intervalOf(keys);
     const interval = this.#lastBefore(from);
@@ -34,7 +37,7 @@ export class PermissionRanges {
     return interval.to === undefined || (to !== undefined && to <= interval.to);
   }
 
-  /** The last interval that begins at `key` or before. */
+  /** Returns the last interval that begins at or before `key`. */
   #lastBefore(key: ByteString): Interval | undefined {
     let low = 0;
     let high = this.#merged.length;
@@ -47,7 +50,7 @@ export class PermissionRanges {
   }
 }
 
-/** Whether a permission may name these keys: some key, and an end beyond it. */
+/** Checks whether a permission's range is valid: the key is not empty, and the range ends after it. */
 export function isValidPermission({ key, rangeEnd }: RequestKeyRange): boolean {
   if (key.length === 0) return false;
   const { from, to } = intervalOf({ key, rangeEnd });

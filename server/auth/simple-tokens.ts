@@ -1,7 +1,9 @@
-/** Letters of a token's random part, and how many of them it has. */
+/** The alphabet and the length of a token's random part. */
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const PREFIX_LENGTH = 16;
-/** Tokens held at once; beyond it the one that is unused for longest has to log in anew. */
+/**
+ * The maximum number of tokens. Beyond it, the least recently used token is dropped, and its client must log in again.
+ */
 const MAX_TOKENS = 100_000;
 
 interface Login {
@@ -10,12 +12,13 @@ interface Login {
 }
 
 /**
- * Tokens that say nothing by themselves: every member notes them as it applies the login (etcd auth/simple_token.go). They live
- * in memory, for so long after their last use. Times are milliseconds of a monotonic clock.
+ * Holds simple tokens, which are opaque. Every member records a token when it applies the login (etcd
+ * auth/simple_token.go). Tokens are kept only in memory, and expire `ttlMs` after their last use. Times are
+ * milliseconds on a monotonic clock.
  */
 export class SimpleTokens {
   readonly #ttlMs: number;
-  /** The one that expires next comes first: whoever is used goes to the end. */
+  /** The logins by token, in order of expiry. Using a token moves it to the end. */
   readonly #logins = new Map<string, Login>();
 
   constructor(ttlMs: number) {
@@ -31,7 +34,7 @@ export class SimpleTokens {
     this.#dropExpired(nowMs);
   }
 
-  /** Whose token it is; using it gives it its full time again. */
+  /** Returns the token's user and restarts its TTL. Returns undefined if the token is unknown or has expired. */
   use(token: string, nowMs: number): string | undefined {
     const login = this.#logins.get(token);
     if (!login) return undefined;
@@ -43,7 +46,7 @@ export class SimpleTokens {
     return login.username;
   }
 
-  /** The user has to log in anew. */
+  /** Invalidates all tokens of a user, who must then log in again. */
   dropUser(username: string): void {
     for (const [token, login] of this.#logins) if (login.username === username) this.#logins.delete(token);
   }
@@ -65,19 +68,25 @@ export class SimpleTokens {
   }
 }
 
-/** The random part of a new token; `below` draws a number from the operating system's randomness. */
+/**
+ * Generates the random part of a new token. `randomBelow` must draw from the operating system's random number
+ * generator.
+ */
 export function tokenPrefix(randomBelow: (bound: number) => number): string {
   let prefix = "";
   for (let i = 0; i < PREFIX_LENGTH; i++) prefix += LETTERS[randomBelow(LETTERS.length)] ?? "";
   return prefix;
 }
 
-/** The whole token: it names the log entry by which it was made, so that a member knows from when on it has to know it. */
+/**
+ * Builds the complete token. It includes the index of the log entry that created it, so that a member can tell which
+ * entry it must have applied to recognize the token.
+ */
 export function simpleToken(prefix: string, index: number): string {
   return `${prefix}.${String(index)}`;
 }
 
-/** The index in a token; undefined: that is none. */
+/** Returns the log index in a token, or undefined if the token is malformed. */
 export function tokenIndex(token: string): number | undefined {
   const digits = /^[^.]*\.(\d{1,20})$/.exec(token)?.[1];
   return digits === undefined ? undefined : Number(digits);

@@ -16,7 +16,7 @@ export const BUCKETS = [
 ] as const;
 export type Bucket = (typeof BUCKETS)[number];
 
-/** Ours alone: rows that snapshots and hashes must not show. It sorts before all of etcd's buckets. */
+/** Kvorum's own bucket, for rows that must not appear in snapshots or hashes. It sorts before all of etcd's buckets. */
 export const PRIVATE = "private";
 export type AnyBucket = Bucket | typeof PRIVATE;
 
@@ -57,7 +57,7 @@ export const CLUSTER = { clusterVersion: ascii("clusterVersion"), downgrade: asc
 /** Rows of bucket `auth`. */
 export const AUTH = { enabled: ascii("authEnabled"), revision: ascii("authRevision") } as const;
 
-/** Rows of our own prefix. */
+/** Rows of Kvorum's private bucket. */
 export const PRIVATE_ROWS = {
   formatVersion: ascii("formatVersion"),
   dbSize: ascii("dbSize"),
@@ -66,7 +66,7 @@ export const PRIVATE_ROWS = {
   memoryAlarm: ascii("memoryAlarm"),
 } as const;
 
-/** Where a bucket's row lies in the store. */
+/** Returns the store key of a row in a bucket. */
 export function bucketKey(bucket: AnyBucket, key: Uint8Array): Uint8Array {
   const storeKey = new Uint8Array(1 + key.length);
   storeKey[0] = PREFIX[bucket];
@@ -74,16 +74,16 @@ export function bucketKey(bucket: AnyBucket, key: Uint8Array): Uint8Array {
   return storeKey;
 }
 
-/** All rows of a bucket, or those from `from` on. */
+/** Returns the range of all rows of a bucket, or of those starting at `from`. */
 export function bucketRange(bucket: AnyBucket, from?: Uint8Array): StoreRange {
   const prefix = PREFIX[bucket];
   return { from: from ? bucketKey(bucket, from) : Uint8Array.of(prefix), to: Uint8Array.of(prefix + 1) };
 }
 
-/** All rows of etcd's buckets in order: what a snapshot holds. */
+/** The range of all rows in etcd's buckets, which are the contents of a snapshot. */
 export const ALL_BUCKETS: StoreRange = { from: Uint8Array.of(PREFIX.alarm), to: Uint8Array.of(PREFIX.meta + 1) };
 
-/** The bucket and the key within it (a view, not a copy) of a key in the store. */
+/** Splits a store key into its bucket and the key within that bucket. The returned key is a view, not a copy. */
 export function splitBucketKey(storeKey: Uint8Array): { readonly bucket: AnyBucket; readonly key: Uint8Array } {
   const bucket = must(BUCKET_BY_PREFIX.get(must(storeKey[0])), "a key in the store begins with a bucket's prefix");
   return { bucket, key: storeKey.subarray(1) };

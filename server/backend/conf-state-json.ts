@@ -10,7 +10,10 @@ interface ConfStateJson {
   readonly auto_leave?: boolean;
 }
 
-/** Row `confState` of bucket meta as etcd writes it: empty lists are left out, ids are numbers beyond 2^53. */
+/**
+ * Encodes the row `confState` of bucket `meta` as etcd does. Empty lists are omitted, and IDs are JSON numbers that may
+ * exceed 2^53.
+ */
 export function confStateJson(state: ConfState): Uint8Array {
   const lists = [
     formatIdList("voters", state.voters),

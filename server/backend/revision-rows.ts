@@ -4,15 +4,15 @@ import type { Slices } from "../base/slices.ts";
 import { packSubRevision, REVISION_BYTES, rowKey, type RevisionKey } from "./revision.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 
-/** Rows that become operations between two pauses. An ordinary batch has fewer. */
+/** The number of rows that are converted to store operations per time slice. An ordinary batch has fewer. */
 export const SLICE_ROWS = 4096;
 
-/** Records in the order of their revisions: columns, because there is one row for every write. */
+/** Records in revision order. They are stored as columns instead of objects, because every write adds a row. */
 export class RevisionRows {
   #mains: number[] = [];
-  /** As `markOf` makes them. */
+  /** Sub revisions and tombstone flags, as `packSubRevision` encodes them. */
   #packedSubs: number[] = [];
-  /** Undefined where the record was removed again. */
+  /** An element is undefined if its record has been removed. */
   #records: (Uint8Array | undefined)[] = [];
   #bytes = 0;
 
@@ -38,7 +38,10 @@ export class RevisionRows {
     this.#bytes += 1 + REVISION_BYTES + record.length;
   }
 
-  /** Takes over rows that follow these. Where they are the most, that is a copy of three columns and no step for each row. */
+  /**
+   * Appends rows with later revisions. If they outnumber the existing rows, the three columns are copied in bulk
+   * instead of row by row.
+   */
   appendAll(rows: RevisionRows): void {
     const [main, last] = [rows.firstMain, this.#mains.at(-1)];
     assert(main === undefined || last === undefined || last < main, "records come in the order of their revisions");
@@ -53,7 +56,7 @@ export class RevisionRows {
     return index === undefined ? undefined : this.#records[index];
   }
 
-  /** Whether it was there. */
+  /** Removes a record, and returns whether the revision was found. */
   remove(main: Revision, sub: number): boolean {
     const index = this.#find(main, sub);
     if (index === undefined) return false;
@@ -61,7 +64,7 @@ export class RevisionRows {
     return true;
   }
 
-  /** Appends the rows from `main` on to `into` until that holds `limit`. */
+  /** Appends the rows starting at revision `main` to `into`, until it holds `limit` rows. */
   collectFrom(main: Revision, limit: number, into: StoreRow[]): void {
     for (let index = this.#lowerBound(main, 0); index < this.#mains.length && into.length < limit; index++) {
       const record = this.#records[index];
@@ -79,7 +82,7 @@ export class RevisionRows {
     return operations;
   }
 
-  /** Made when it is needed: rows that wait need not hold the memory. */
+  /** Builds a row's store key on demand, so that buffered rows do not hold memory for it. */
   #storeKey(index: number): Uint8Array {
     const packedSub = this.#packedSubs[index] as number;
     return rowKey({ main: this.#mains[index] as number, sub: packedSub >>> 1, isTombstone: (packedSub & 1) === 1 });

@@ -2,32 +2,37 @@ import type { Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
 
-/** Names one stored record: the transaction (`main`), the change within it (`sub`), and whether it is a deletion. */
+/**
+ * Identifies one stored record by its transaction (`main`), the change within it (`sub`), and whether it is a deletion.
+ */
 export interface RevisionKey {
   readonly main: Revision;
   readonly sub: number;
   readonly isTombstone: boolean;
 }
 
-/** Length of a put's row key: main, `_`, sub, both numbers as 8 bytes big-endian. */
+/** The length of a put's row key, which consists of main, `_` and sub. Both numbers take 8 bytes, big-endian. */
 export const REVISION_BYTES = 17;
-/** Length of a deletion's row key: as a put's, with a `t` at the end. */
+/** The length of a deletion's row key, which is like a put's with a `t` appended. */
 export const TOMBSTONE_BYTES = 18;
 
 const SEPARATOR = 0x5f;
 const TOMBSTONE_MARKER = 0x74;
 
-/** etcd's row key of a record. */
+/** Encodes a record's row key as etcd does. */
 export function encodeRevision(main: Revision, sub: number, isTombstone: boolean): Uint8Array {
   const row = new Uint8Array(isTombstone ? TOMBSTONE_BYTES : REVISION_BYTES);
   writeRevision(row, 0, main, sub, isTombstone);
   return row;
 }
 
-/** A small array of its own is moved out of V8's heap when LevelDB is handed it, which costs more than the lookup. */
+/**
+ * Row keys come from a slab. A small standalone array is moved out of V8's heap when it is passed to LevelDB, which
+ * costs more than the lookup.
+ */
 const rowKeys = new Slab();
 
-/** Where a record lies in the store: the prefix of bucket `key`, then the row key. */
+/** Returns a record's store key: the prefix of bucket `key`, followed by the row key. */
 export function rowKey({ main, sub, isTombstone }: RevisionKey): Uint8Array {
   const row = rowKeys.take(1 + (isTombstone ? TOMBSTONE_BYTES : REVISION_BYTES));
   row[0] = KEY_PREFIX;
@@ -42,7 +47,7 @@ function writeRevision(into: Uint8Array, position: number, main: Revision, sub: 
   if (isTombstone) into[position + 17] = TOMBSTONE_MARKER;
 }
 
-/** The revision in a row key that starts at `position`; undefined if the bytes are none. */
+/** Decodes the row key that starts at `position`. Returns undefined if the bytes are not a valid row key. */
 export function decodeRevision(row: Uint8Array, position = 0): RevisionKey | undefined {
   const length = row.length - position;
   const isTombstone = length === TOMBSTONE_BYTES && row[position + 17] === TOMBSTONE_MARKER;
@@ -50,7 +55,10 @@ export function decodeRevision(row: Uint8Array, position = 0): RevisionKey | und
   return { main: readUint64(row, position), sub: readUint64(row, position + 9), isTombstone };
 }
 
-/** Sub revision and deletion in one number of 32 bits: the former doubled, plus one for a deletion. */
+/**
+ * Packs the sub revision and the tombstone flag into one 32-bit number: twice the sub revision, plus one for a
+ * deletion.
+ */
 export function packSubRevision({ sub, isTombstone }: Pick<RevisionKey, "sub" | "isTombstone">): number {
   return sub * 2 + (isTombstone ? 1 : 0);
 }

@@ -1,8 +1,8 @@
 import { DomainError } from "../base/domain-error.ts";
 
 /**
- * So many rows changed under a scan that the store gave up its view. This is no damage:
- * whoever reads either begins again (`againIfCut`) or answers with this error.
+ * Thrown when so many rows changed during a scan that the store dropped the scan's view. The data is not damaged. The
+ * reader either starts again (`retryAbortedScan`) or responds with this error.
  */
 export class ScanAbortedError extends DomainError {
   constructor() {
@@ -10,10 +10,12 @@ export class ScanAbortedError extends DomainError {
   }
 }
 
-/** How many times a read is begun. Each cut takes very many changed rows. */
+/** The maximum number of attempts for a read. A scan is aborted only after a very large number of rows have changed. */
 export const MAX_SCAN_ATTEMPTS = 100;
 
-/** Repeats a read from its start when its scan is cut, until that is hopeless: then it rejects with the cut. */
+/**
+ * Restarts a read whenever its scan is aborted. Rejects with the ScanAbortedError after `MAX_SCAN_ATTEMPTS` attempts.
+ */
 export async function retryAbortedScan<T>(read: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {

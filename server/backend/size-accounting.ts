@@ -1,14 +1,14 @@
 const PAGE_BYTES = 4096;
-/** What an etcd without keys occupies. */
+/** The size of an etcd database without keys. */
 const BASE_BYTES = 5 * PAGE_BYTES;
-/** What of a page rows fill: bbolt leaves 10 % free in the key bucket. */
+/** The bytes of a page that rows fill. bbolt leaves 10% free in the key bucket. */
 const PAGE_FILL_BYTES = 3686;
 /** The element header of a row in a bbolt page. */
 const ROW_OVERHEAD = 16;
 
 /**
- * The size of the database as quota sees it. LevelDB's files say nothing about that, so we count the rows and
- * put them into imagined pages of 4 KiB: deleting leaves free pages behind, which only `defragment` gives back.
+ * Tracks the database size that counts against the quota. LevelDB's file sizes do not reflect it, so this class counts
+ * the rows and models them as 4 KiB pages. Deleting leaves free pages, which only `defragment` reclaims.
  */
 export class SizeAccounting {
   #rowBytes = 0;
@@ -29,7 +29,7 @@ export class SizeAccounting {
     return this.#allocatedDbSize;
   }
 
-  /** Shrinks by compaction too. */
+  /** The size without free pages. Unlike `dbSize`, it also shrinks with a compaction. */
   get dbSizeInUse(): number {
     return BASE_BYTES + Math.floor(this.#rowBytes / PAGE_FILL_BYTES) * PAGE_BYTES;
   }
@@ -38,17 +38,17 @@ export class SizeAccounting {
     return this.#rows;
   }
 
-  /** The bytes of those rows' keys and values. */
+  /** The total bytes of the current rows' keys and values. */
   get bytes(): number {
     return this.#rowBytes - this.#rows * ROW_OVERHEAD;
   }
 
-  /** Also those that are gone. */
+  /** The number of rows ever added, including those that have been removed. */
   get addedRows(): number {
     return this.#addedRows;
   }
 
-  /** Rows of so many bytes in all (keys and values) are there from now on. */
+  /** Records that rows were added. `rowBytes` is the total size of their keys and values. */
   addRows(rowBytes: number, rows = 1): void {
     this.#rowBytes += rowBytes + rows * ROW_OVERHEAD;
     this.#rows += rows;
@@ -65,21 +65,22 @@ export class SizeAccounting {
     this.#allocatedDbSize = Math.min(this.#allocatedDbSize, this.dbSizeInUse);
   }
 
-  /** Whether any compaction is scheduled and not finished. */
+  /** Sets whether any compaction is scheduled and not finished. */
   setCompacting(isCompacting: boolean): void {
     this.#isCompacting = isCompacting;
     this.#grow();
   }
 
   /**
-   * After the last row is loaded: the size that was written down before the restart. Free pages are not in the rows, and what was
-   * loaded only to be dropped again, as compacted versions of a saved index are, has taken none.
+   * Restores the size that was saved before the restart. Call it after the last row is loaded. The rows alone do not
+   * give the size: they do not include free pages, and rows that were loaded only to be dropped again, such as
+   * compacted versions in a saved index, took no pages.
    */
   restore(dbSize: number): void {
     this.#allocatedDbSize = this.sizeAfterRestore(dbSize);
   }
 
-  /** The lasting size that a restart would give the current rows, if the store held `dbSize`. */
+  /** Returns the `allocatedDbSize` that a restart would give the current rows, if the saved size were `dbSize`. */
   sizeAfterRestore(dbSize: number): number {
     return Math.max(dbSize, this.#isCompacting ? BASE_BYTES : this.dbSizeInUse);
   }

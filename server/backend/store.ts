@@ -1,4 +1,4 @@
-/** One change of a batch: with a value it puts, without one it deletes. */
+/** One change in a batch. It is a put if it has a value, and a delete otherwise. */
 export interface StoreOperation {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
@@ -13,33 +13,39 @@ export interface StoreRange {
 }
 
 /**
- * Reads a range in key order as the store was when the scan was opened; later writes are not seen.
- * Exactly one `next` may be under way at a time. `close` must be called, also after the last row.
- * Any `next` may fail with a ScanCutError, which must not end the member.
+ * Reads a range in key order, as it was when the scan was opened. Later writes are not visible. Only one `next` may be
+ * in progress at a time. `close` must always be called, even after the last row. Any `next` may fail with a
+ * ScanAbortedError, which must not crash the member.
  */
 export interface StoreScan {
-  /** The next rows, about `byteLimit` bytes of them; an empty slice means the range has ended. */
+  /** Returns the next rows, about `byteLimit` bytes of them. An empty array means that the range has ended. */
   next(byteLimit: number): Promise<readonly StoreRow[]>;
-  /** Continues in the same view at a key of the range, or at its first row. */
+  /** Moves to a key in the range, or to its first row. The view stays the same. */
   rewind(from?: Uint8Array): void;
   close(): Promise<void>;
 }
 
 /**
- * An ordered map of byte strings on disk: the smallest interface that LevelDB and its kin share.
- * The arrays handed in must not be changed afterwards; the arrays handed out belong to the caller.
+ * An ordered map of byte strings on disk. This is the smallest interface that LevelDB and similar stores share. Arrays
+ * that are passed in must not be changed afterward. Arrays that are returned belong to the caller.
  */
 export interface Store {
-  /** The values in the order of the keys; undefined where there is none. They may share memory: one that is kept for long is copied. */
+  /**
+   * Returns the values in the order of the keys, with undefined for a missing key. The values may share memory, so copy
+   * any that is kept for long.
+   */
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** Atomic, and ordered after every earlier write. With `sync` this and all earlier writes survive a power cut. */
+  /**
+   * Writes a batch atomically, ordered after every earlier write. With `sync`, this write and all earlier ones survive
+   * a power failure.
+   */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;
   scan(range: StoreRange): StoreScan;
-  /** Gives the space of deleted rows back to the file system. */
+  /** Returns the space of deleted rows to the file system. */
   compact(range: StoreRange): Promise<void>;
-  /** Whether the disk has room for so many bytes that can be done without: a write that fails would be the end. */
+  /** Checks whether the disk has free space for an optional write of this size. A write that fails would be fatal. */
   hasFreeSpace(bytes: number): Promise<boolean>;
-  /** Bytes on disk, for operators to look at; quota uses our own accounting. */
+  /** Returns the bytes on disk, for monitoring. The quota uses `SizeAccounting` instead. */
   sizeOnDisk(): Promise<number>;
   close(): Promise<void>;
 }

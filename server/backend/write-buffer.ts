@@ -12,7 +12,7 @@ import { RevisionRows, SLICE_ROWS } from "./revision-rows.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 import { uint64Bytes } from "./uint64.ts";
 
-/** A row in the buffer: its value, a deletion, or undefined if the caller must ask the store. */
+/** A row in the buffer: its value, a deletion, or undefined if the caller must read the store. */
 export type BufferedRow = Uint8Array | "deleted" | undefined;
 
 /** The log position that a batch brings the store to. It is written in the same batch. */

@@ -7,28 +7,33 @@ import { parseMemberContext } from "./member-json.ts";
 import type { MemberContext } from "./member-json.ts";
 import type { Member } from "./member.ts";
 
-/** One thing that a valid change does to the members. */
+/** One step that a valid configuration change applies to the membership. */
 export type MemberStep =
   | { readonly kind: "add" | "update"; readonly member: Member }
   | { readonly kind: "promote" | "remove"; readonly id: NodeId };
 
-/** What a change is checked against: always the applied members, never what is under way. */
+/**
+ * The membership that a change is validated against. It is always the applied state, and never includes pending
+ * changes.
+ */
 export interface CurrentMembers {
   member(id: NodeId): Member | undefined;
   isRemoved(id: NodeId): boolean;
   readonly members: readonly Member[];
 }
 
-/** Distinguishes the two forms of a change. */
+/** Checks whether a change has the V2 format. */
 export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is ConfChangeV2 {
   return "changes" in change;
 }
 
 /**
- * What a change does to the members, in order. Throws a DomainError for a change that must not take effect; then
- * nothing of it does. The rules are etcd's (membership/cluster.go, ValidateConfigurationChange), word for word in
- * effect: every member of a mixed cluster has to decide alike. Two are ours: a joint change, which etcd does not take, may name
- * the voters that it is for; and the last voter stays, where etcd's members end.
+ * Returns the membership steps of a change, in order. Throws a DomainError if the change is invalid, in which case no
+ * part of it takes effect.
+ *
+ * The rules have exactly the same effect as etcd's (membership/cluster.go, ValidateConfigurationChange), because every
+ * member of a mixed cluster must reach the same decision. Kvorum adds two rules. A joint change, which etcd does not
+ * accept, may name the voters that it expects. The last voter cannot be removed, which would crash etcd's members.
  */
 export function planConfChange(
   current: CurrentMembers,
@@ -45,7 +50,10 @@ export function planConfChange(
   return steps;
 }
 
-/** Those who leave a joint configuration are out of it already for whoever changes the members next. */
+/**
+ * Returns the IDs of the voters. Voters that are leaving in a joint configuration are excluded, because they do not
+ * count for the next membership change.
+ */
 function votersOf({ members }: CurrentMembers): readonly NodeId[] {
   return members.filter(({ isLearner, isLeaving }) => !isLearner && !isLeaving).map(({ id }) => id);
 }
@@ -64,7 +72,7 @@ function removesAllVoters(current: CurrentMembers, steps: readonly MemberStep[])
 class Planner {
   readonly #current: CurrentMembers;
   readonly #context: MemberContext | undefined;
-  /** Removed by the same change: they do not stand in the way of their successor. */
+  /** The members that the same change removes. They do not conflict with their successor. */
   readonly #leaving: readonly NodeId[];
   readonly #maxLearners: number;
   readonly #isV2: boolean;
@@ -101,7 +109,10 @@ class Planner {
     }
   }
 
-  /** A V2 change says it by the member it names; a V1 change by its context. */
+  /**
+   * Checks whether an AddNode change is a promotion. A V1 change marks that in its context. A V2 change is also a
+   * promotion if it names an existing learner.
+   */
   #isPromotion(id: NodeId): boolean {
     if (this.#context?.isPromote) return true;
     return this.#isV2 && this.#current.member(id)?.isLearner === true;
@@ -110,7 +121,7 @@ class Planner {
   #promote(id: NodeId): MemberStep {
     const member = this.#requireMember(id);
     if (!member.isLearner) throw new DomainError("member-not-learner");
-    // A learner that shares its predecessor's URLs becomes a voter only as that one goes.
+    // A learner that shares its predecessor's URLs can be promoted only by the change that removes the predecessor.
     this.#requireFreeUrls(member.peerUrls, id, undefined);
     return { kind: "promote", id };
   }
@@ -143,11 +154,14 @@ class Planner {
     return context;
   }
 
-  /** `replaces` may have the same URLs, and so may those that leave with this change. */
+  /**
+   * Throws peer-url-exist if another member uses one of the URLs. The member `replaces` and the members that this
+   * change removes are exempt.
+   */
   #requireFreeUrls(urls: readonly string[], id: NodeId, replaces: NodeId | undefined): void {
     for (const other of this.#current.members) {
       const isException = other.id === id || other.id === replaces || this.#leaving.includes(other.id);
-      // A voter may be updated while its own successor waits under the same URLs.
+      // A voter may be updated while the learner that will replace it has the same URLs.
       if (isException || other.replaces === id) continue;
       if (other.peerUrls.some((url) => urls.includes(url))) throw new DomainError("peer-url-exist");
     }

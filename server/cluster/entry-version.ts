@@ -2,12 +2,13 @@ import { isBefore, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVersion 
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 
-/** The tag of the one field of a request that only 3.6 has; it is looked for before anything is decoded. */
+/** The tag of the only request field that 3.6 added. Entries are searched for it before they are decoded. */
 const DOWNGRADE_TEST_TAG = [0xe2, 0xea, 0x04] as const;
 
 /**
- * The newest release that one of these entries needs, as far as that is newer than 3.5; undefined if there is none. etcd's
- * logs have one such request, by which its own tests make a log that 3.5 cannot read (etcd storage/wal: MinimalEtcdVersion).
+ * Returns the newest release that any of these entries needs, or undefined if none needs one newer than 3.5. Only one
+ * kind of request does. etcd's own tests use it to create a log that 3.5 cannot read (etcd storage/wal:
+ * MinimalEtcdVersion).
  */
 export function newestVersionIn(entries: readonly Entry[]): MinorVersion | undefined {
   let newest: MinorVersion | undefined;
@@ -15,7 +16,7 @@ export function newestVersionIn(entries: readonly Entry[]): MinorVersion | undef
   return newest;
 }
 
-/** The release that one entry needs, as far as that is newer than 3.5. */
+/** Returns the release that an entry needs, or undefined if 3.5 can read it. */
 export function versionNeeded({ type, data }: Entry): MinorVersion | undefined {
   if (type !== EntryType.Normal || data === undefined || !hasTag(data)) return undefined;
   const { downgradeVersionTest } = decodeEntryRequest(data);
@@ -23,7 +24,7 @@ export function versionNeeded({ type, data }: Entry): MinorVersion | undefined {
   return newerOf(STORAGE_VERSION_SINCE, parseStoredVersion(downgradeVersionTest.ver));
 }
 
-/** The newer of two, of which either may be none. */
+/** Returns the newer of two versions, either of which may be undefined. */
 export function newerOf(a: MinorVersion | undefined, b: MinorVersion | undefined): MinorVersion | undefined {
   return a === undefined || (b !== undefined && isBefore(a, b)) ? b : a;
 }

@@ -2,11 +2,14 @@ import { goJsonString, parseIdJson } from "../base/id-json.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { DowngradeInfo, Member } from "./member.ts";
 
-/** What the context of a configuration change says: a member, or that a known learner becomes a voter. */
+/** The parsed context of a configuration change. It describes a member, or the promotion of an existing learner. */
 export interface MemberContext {
   readonly member: Member;
   readonly isPromote: boolean;
-  /** The voters that the change was judged by; undefined: it does not say. */
+  /**
+   * The voters that the change was validated against when it was proposed. Undefined if the change does not specify
+   * them.
+   */
   readonly among: readonly NodeId[] | undefined;
 }
 
@@ -28,8 +31,9 @@ interface DowngradeJson {
 }
 
 /**
- * A member as etcd's encoding/json prints it: row value in bucket `members` and context of a change. Byte-equal,
- * because every bootstrapping member writes the same entries by itself. `replaces` and `isLeaving` are ours and come last.
+ * Encodes a member as etcd's encoding/json does. The result is the row value in the `members` bucket, and the context
+ * of a change. It must be byte-identical to etcd's, because every bootstrapping member writes the same entries
+ * independently. `replaces` and `isLeaving` are specific to Kvorum and come last.
  */
 export function memberJson(member: Member): string {
   const { id, peerUrls, isLearner, name, clientUrls, replaces, isLeaving } = member;
@@ -42,12 +46,12 @@ export function memberJson(member: Member): string {
   return `{${fields.join(",")}}`;
 }
 
-/** The context by which etcd makes a learner a voter. */
+/** Returns the context with which etcd promotes a learner to a voter. */
 export function promoteJson(id: NodeId): string {
   return `{"id":${id},"peerURLs":null,"isPromote":true}`;
 }
 
-/** Parses either of the two. */
+/** Parses the output of `memberJson` or `promoteJson`. */
 export function parseMemberContext(text: string): MemberContext {
   const json = parseIdJson(text) as MemberJson;
   const member = {
@@ -62,7 +66,7 @@ export function parseMemberContext(text: string): MemberContext {
   return { member, isPromote: json.isPromote ?? false, among: json.among };
 }
 
-/** Row `downgrade` of bucket `cluster`. */
+/** Encodes the `downgrade` row of the `cluster` bucket. */
 export function downgradeJson({ targetVersion, isEnabled }: DowngradeInfo): string {
   return `{"target-version":${goJsonString(targetVersion)},"enabled":${isEnabled}}`;
 }

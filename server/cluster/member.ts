@@ -1,16 +1,19 @@
 import type { NodeId } from "../base/ids.ts";
 
-/** A member as the cluster knows it. */
+/** A member's entry in the cluster's replicated membership. */
 export interface Member {
   readonly id: NodeId;
   readonly peerUrls: readonly string[];
   readonly isLearner: boolean;
-  /** Empty until the member has published itself. */
+  /** Empty until the member has published its attributes. */
   readonly name: string;
   readonly clientUrls: readonly string[];
-  /** The voter whose place this learner is to take; it may share that voter's peer URLs until then. */
+  /** The voter that this learner will replace. The learner may share that voter's peer URLs until then. */
   readonly replaces: NodeId | undefined;
-  /** A voter that a joint configuration is about to leave out: a member until that is left, its vote may be needed. */
+  /**
+   * Set for a voter that a joint configuration is removing. It stays a member until the cluster leaves the joint
+   * configuration, because its vote may be needed.
+   */
   readonly isLeaving?: true;
 }
 

@@ -1,15 +1,15 @@
 import type { NodeId } from "../base/ids.ts";
 import type { DowngradeInfo, Member } from "./member.ts";
 
-/** A change of the cluster that others act on: transport, log, metrics. */
+/** A change to the cluster that other components act on, such as the transport, the log and the metrics. */
 export type MembershipFact =
   | { readonly kind: "member-added"; readonly member: Member }
-  /** `member` as it was. */
+  /** `member` is the member's state before its removal. */
   | { readonly kind: "member-removed"; readonly id: NodeId; readonly member: Member }
   | { readonly kind: "member-promoted"; readonly member: Member }
-  /** New peer URLs. */
+  /** The member's peer URLs changed. */
   | { readonly kind: "member-updated"; readonly member: Member }
-  /** New name or client URLs. */
+  /** The member's name or client URLs changed. */
   | { readonly kind: "member-attributes-changed"; readonly member: Member }
   | { readonly kind: "cluster-version-changed"; readonly version: string; readonly previous: string | undefined }
   | { readonly kind: "downgrade-changed"; readonly downgrade: DowngradeInfo };

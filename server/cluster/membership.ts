@@ -13,15 +13,15 @@ import { downgradeJson, memberJson, parseDowngrade, parseMemberContext } from ".
 import type { DowngradeInfo, Member } from "./member.ts";
 import type { MembershipFact } from "./membership-fact.ts";
 
-/** What became of a change: raft has to be told the effective one. */
+/** The result of applying a configuration change. `effective` must be passed to Raft. */
 export interface AppliedConfChange<Change extends ConfChange | ConfChangeV2> {
-  /** The change, or with its node ids zeroed if it was refused. */
+  /** The change itself, or a copy with its node IDs zeroed if it was rejected. */
   readonly effective: Change;
   readonly fault: Fault | undefined;
   readonly facts: readonly MembershipFact[];
 }
 
-/** Who is in the cluster and which version it speaks, as far as entries have been applied. */
+/** The cluster's members and version, as of the last applied entry. */
 export class Membership implements CurrentMembers {
   readonly #buffer: WriteBuffer;
   readonly #maxLearners: number;
@@ -35,7 +35,7 @@ export class Membership implements CurrentMembers {
     this.#maxLearners = maxLearners;
   }
 
-  /** By ascending id. */
+  /** The members, in ascending order of ID. */
   get members(): readonly Member[] {
     return [...this.#members.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
   }
@@ -44,7 +44,7 @@ export class Membership implements CurrentMembers {
     return this.#members.get(id);
   }
 
-  /** An id that was removed can never return. */
+  /** Checks whether an ID was removed. A removed ID can never be reused. */
   isRemoved(id: NodeId): boolean {
     return this.#removed.has(id);
   }
@@ -53,7 +53,7 @@ export class Membership implements CurrentMembers {
     return [...this.#removed];
   }
 
-  /** "3.6.0"; undefined before the cluster has agreed on one. */
+  /** The cluster version, such as "3.6.0". Undefined until the cluster has agreed on one. */
   get clusterVersion(): string | undefined {
     return this.#clusterVersion;
   }
@@ -62,7 +62,7 @@ export class Membership implements CurrentMembers {
     return this.#downgrade;
   }
 
-  /** A row of bucket `members`, `members_removed` or `cluster`. */
+  /** Loads a row of the `members`, `members_removed` or `cluster` bucket. */
   load(bucket: "members" | "members_removed" | "cluster", key: Uint8Array, value: Uint8Array): void {
     const [name, text] = [decode(key), decode(value)];
     if (bucket === "members") {
@@ -73,14 +73,15 @@ export class Membership implements CurrentMembers {
     else if (name === decode(CLUSTER.downgrade)) this.#downgrade = parseDowngrade(text);
   }
 
-  /** Would the change take effect? Throws the DomainError with which it would be refused. */
+  /** Validates a change without applying it. Throws the DomainError with which it would be rejected. */
   check(change: ConfChange | ConfChangeV2): void {
     planConfChange(this, change, this.#maxLearners);
   }
 
   /**
-   * Applies a committed change, all of it or nothing. A voter that a joint configuration leaves out stays a member until
-   * that is left (a change without changes): its peers must reach it, its vote may be needed to leave.
+   * Applies a committed change atomically. A voter that a joint configuration removes stays a member until an empty
+   * change leaves the joint configuration. Its peers must still reach it, because its vote may be needed to commit that
+   * change.
    */
   apply<Change extends ConfChange | ConfChangeV2>(change: Change): AppliedConfChange<Change> {
     if (isConfChangeV2(change) && change.changes.length === 0) {
@@ -100,7 +101,7 @@ export class Membership implements CurrentMembers {
     }
   }
 
-  /** A member publishes its name and client URLs. Nothing happens if it is gone. */
+  /** Records the name and client URLs that a member has published. Does nothing if the member does not exist. */
   setAttributes(id: NodeId, name: string, clientUrls: readonly string[]): readonly MembershipFact[] {
     const existing = this.#members.get(id);
     if (!existing) return [];
@@ -166,13 +167,13 @@ export class Membership implements CurrentMembers {
   }
 }
 
-/** Whether raft goes through a joint configuration for it (etcd-io/raft: ConfChangeV2.EnterJoint). */
+/** Checks whether Raft enters a joint configuration for this change (etcd-io/raft: ConfChangeV2.EnterJoint). */
 function entersJoint(change: ConfChange | ConfChangeV2): boolean {
   if (!isConfChangeV2(change)) return false;
   return change.transition !== ConfChangeTransition.Auto || change.changes.length > 1;
 }
 
-/** Raft skips changes for node 0. */
+/** Returns a copy of the change that has no effect, because Raft skips changes for node 0. */
 function withZeroedNodeIds<Change extends ConfChange | ConfChangeV2>(change: Change): Change {
   if (!isConfChangeV2(change)) return { ...change, nodeId: 0n };
   return { ...change, changes: change.changes.map(({ type }) => ({ type, nodeId: 0n })) };

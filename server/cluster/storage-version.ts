@@ -12,19 +12,23 @@ import type { Term } from "../base/ids.ts";
 import { META } from "../backend/buckets.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 
-/** What a cluster is at while some of its members could not be asked yet (etcd's MinClusterVersion): nothing follows it. */
+/**
+ * The cluster version while the versions of some members are still unknown (etcd's MinClusterVersion). The storage
+ * version is never updated to it.
+ */
 const UNDECIDED_CLUSTER_VERSION = "3.0.0";
 
-/** What came of holding the store's version against the cluster's. */
+/** The result of updating the storage version to the cluster version. */
 export type StorageVersionStep =
   | { readonly kind: "same" }
   | { readonly kind: "updated"; readonly from: string; readonly to: string }
-  /** It stays as it was. */
+  /** The update was rejected, and the storage version is unchanged. */
   | { readonly kind: "refused"; readonly from: string | undefined; readonly reason: string };
 
 /**
- * Which release understands this member's rows, in a row of their own. It is this member's alone: no entry of the log sets
- * it and no hash shows it, it follows the cluster's version (etcd version/monitor.go: UpdateStorageVersionIfNeeded).
+ * The storage version identifies the release that can read this member's rows, and is stored in a row of its own. It is
+ * local to this member: no log entry sets it, and no hash includes it. It follows the cluster version (etcd
+ * version/monitor.go: UpdateStorageVersionIfNeeded).
  */
 export class StorageVersion {
   readonly #buffer: WriteBuffer;
@@ -32,7 +36,7 @@ export class StorageVersion {
   readonly #release: MinorVersion;
   #row: string | undefined;
 
-  /** `term`: that of the last entry applied. */
+  /** `term` returns the term of the last applied entry. */
   constructor(buffer: WriteBuffer, term: () => Term, release: MinorVersion) {
     this.#release = release;
     this.#buffer = buffer;
@@ -43,24 +47,30 @@ export class StorageVersion {
     this.#row = parseStoredVersion(row) && row;
   }
 
-  /** "3.6.0", as a snapshot says it of itself; 3.5 had no such row. */
+  /**
+   * The stored version, such as "3.6.0", which is also the version that a snapshot reports. Undefined for 3.5, which
+   * has no such row.
+   */
   get row(): string | undefined {
     return this.#row;
   }
 
-  /** What the rows are taken for; undefined while that cannot be told. */
+  /** The detected storage version, or undefined while it cannot be determined. */
   get detected(): string | undefined {
     const current = this.#current;
     return current && formatStoredVersion(current);
   }
 
-  /** Why a member of this release cannot work with the rows, in etcd's words; undefined if it can. */
+  /** The reason why this release cannot use the stored data, in etcd's wording. Undefined if it can. */
   get refusal(): string | undefined {
     const current = this.#current;
     return current && validateMigrationPlan(current, this.#release, this.#release);
   }
 
-  /** Whether the cluster's version is older than that of the rows: then it matters what the log needs. */
+  /**
+   * Checks whether the cluster version is older than the storage version. Only then does the version that the log needs
+   * matter.
+   */
   isDowngradeTo(clusterVersion: string | undefined): boolean {
     const target = clusterVersion === undefined ? undefined : parseStoredVersion(clusterVersion);
     const current = this.#current;
@@ -68,8 +78,8 @@ export class StorageVersion {
   }
 
   /**
-   * Brings the row to the cluster's version, by a step that its release knows. `neededByLog` is the newest release that the log
-   * needs from the last snapshot on.
+   * Updates the storage version to the cluster version, if this release supports that migration. `neededByLog` returns
+   * the newest release that the log entries since the last snapshot need.
    */
   updateToClusterVersion(
     clusterVersion: string | undefined,

@@ -1,27 +1,28 @@
 import { parseMemberContext } from "./member-json.ts";
 
-/** A value, or a folder. */
+/** A node of the v2 store: a value or a directory. */
 type Tree = string | { readonly [name: string]: Tree };
 
 const decoder = new TextDecoder();
 
 /**
- * The members as the store of etcd's 2.x API lists them, which a snapshot message carries beside the database.
- * Kvorum never reads it. etcd up to 3.6 applies every change of members to it as well, and panics if the member is not there.
+ * The membership in the format of etcd's v2 store, which a snapshot message carries in addition to the database. Kvorum
+ * never reads it. etcd up to 3.6 also applies every membership change to that store, and panics if the member is
+ * missing from it.
  */
 export class V2Store {
   readonly #members: Record<string, Tree> = {};
   readonly #removed: Record<string, Tree> = {};
   #version: string | undefined;
 
-  /** Takes a row of the database; those that are not about the members are skipped. */
+  /** Loads a row of the database. Rows that hold neither membership nor the cluster version are skipped. */
   load(bucket: string, key: Uint8Array, value: Uint8Array): void {
     if (bucket === "members") this.#members[decoder.decode(key)] = memberTree(decoder.decode(value));
     else if (bucket === "members_removed") this.#removed[decoder.decode(key)] = "";
     else if (bucket === "cluster" && decoder.decode(key) === "clusterVersion") this.#version = decoder.decode(value);
   }
 
-  /** The `data` of a raft snapshot. */
+  /** Encodes the store as the `data` of a Raft snapshot. */
   encode(): Uint8Array {
     const version = this.#version;
     const cluster = {

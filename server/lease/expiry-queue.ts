@@ -1,25 +1,25 @@
 /**
- * Items by the time at which they are due. Adding, scheduling and removing one cost O(log n).
+ * A priority queue of items, ordered by due time. Adding, scheduling and removing an item cost O(log n).
  *
- * One array holds a binary heap of the scheduled items, followed by the items that have no time yet. Unscheduling all
- * items therefore only moves the boundary. Each item keeps its position in the array in its property `Field`.
+ * One array holds a binary heap of the scheduled items, followed by the items that have no due time yet. Unscheduling
+ * all items therefore only moves the boundary. Each item keeps its position in the array in its property `Field`.
  */
 export class ExpiryQueue<Field extends string, T extends Record<Field, number>> {
   readonly #field: Field;
   readonly #items: T[] = [];
-  /** The times of the scheduled items, by position. */
+  /** The due times of the scheduled items, by position. */
   #dueMs: number[] = [];
 
   constructor(field: Field) {
     this.#field = field;
   }
 
-  /** All items, in no order. */
+  /** All items, in no particular order. */
   get items(): readonly T[] {
     return this.#items;
   }
 
-  /** One of the items that have no time yet. */
+  /** One of the items that have no due time yet. */
   get unscheduled(): T | undefined {
     return this.#items[this.#dueMs.length];
   }
@@ -28,12 +28,12 @@ export class ExpiryQueue<Field extends string, T extends Record<Field, number>> 
     return item[this.#field] < this.#dueMs.length;
   }
 
-  /** Adds an item without a time. */
+  /** Adds an item without a due time. */
   add(item: T): void {
     this.#place(item, this.#items.length);
   }
 
-  /** Sets or changes the time of an item that has been added. */
+  /** Sets or changes the due time of an item that has been added. */
   schedule(item: T, dueMs: number): void {
     if (this.isScheduled(item)) return this.#sift(item, dueMs, item[this.#field]);
     this.#place(this.unscheduled as T, item[this.#field]);

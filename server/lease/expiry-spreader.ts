@@ -1,4 +1,7 @@
-/** Leases that may expire within one second after a change of the leader; three quarters of the revoke rate. */
+/**
+ * The maximum number of leases that may expire within one second after a leader change. It is three quarters of the
+ * revoke rate.
+ */
 const EXPIRIES_PER_SECOND = 750;
 
 /**
@@ -9,7 +12,7 @@ export class ExpirySpreader {
   readonly #startMs: number;
   /** The number of expiries in each second after the start. */
   readonly #counts = new Map<number, number>();
-  /** For a second that is full, where the last search for a later one ended. */
+  /** For each second that is full, the later second at which the last search for a free one ended. */
   readonly #overflows = new Map<number, number>();
 
   constructor(startMs: number) {

@@ -1,8 +1,11 @@
-/** What V8's heap holds for a lease, for its set of keys, and for a key beside its name, when the maps have just grown. */
+/**
+ * The V8 heap usage of a lease, of its key set, and of an attached key apart from its name. The figures assume that the
+ * maps have just grown.
+ */
 const LEASE_BYTES = 288;
 const KEY_SET_BYTES = 320;
 export const ATTACHED_KEY_BYTES = 144;
-/** The revocation of a lease needs no reserve for this many of its keys. */
+/** The number of keys per lease for which no memory is reserved for the lease's revocation. */
 const UNRESERVED_KEYS = 10_000;
 
 /** Estimates the memory of the leases and their keys. Each method takes 1 for an addition, and -1 for a removal. */
@@ -16,7 +19,10 @@ export class LeaseMemory {
     return this.#objectBytes + this.#keys * ATTACHED_KEY_BYTES + this.#keyBytes;
   }
 
-  /** The keys of large leases. A lease deletes all its keys at once and cannot be kept from expiring, so they need a reserve. */
+  /**
+   * The number of keys on large leases for which memory is reserved. Revoking a lease deletes all its keys at once, and
+   * its expiry cannot be prevented.
+   */
   get reservedKeys(): number {
     return this.#reservedKeys;
   }

@@ -1,8 +1,11 @@
 import type { ByteString } from "../base/byte-string.ts";
 
-/** Judges remembered for one lease; one more, and all are forgotten. */
+/** The maximum number of cache entries for one lease. Adding one more clears the cache. */
 const MAX_CACHE_ENTRIES = 8;
-/** Keys attached since a judge has looked. With more of them it looks at all again. */
+/**
+ * The maximum number of keys that are tracked as attached since an entry's last check. Beyond it, all keys are checked
+ * again.
+ */
 const MAX_UNCHECKED_KEYS = 10_000;
 
 /** Keys that are attached to a lease. */
@@ -12,15 +15,15 @@ interface AttachedKeys {
 }
 
 interface CacheEntry {
-  /** What is to be judged yet; undefined: every key. */
+  /** The keys that still have to be checked. Undefined means all keys. */
   uncheckedKeys: ByteString[] | undefined;
-  /** Judged last, and refused if it is still here at the next look. */
+  /** The key at which the last check failed. It is checked first the next time, if it is still attached. */
   lastCheckedKey: ByteString | undefined;
 }
 
 /**
- * Whether somebody may touch every key of a lease. Each put to the lease asks that, so a judge looks only at what has been
- * attached since its last look: otherwise n puts would cost n² checks.
+ * Caches whether a user may access every key of a lease. Each put to the lease needs that check, so only the keys
+ * attached since the user's last check are examined. Otherwise n puts would cost n² checks.
  */
 export class LeasePermissionCache {
   readonly #entries = new Map<string, CacheEntry>();
@@ -31,7 +34,10 @@ export class LeasePermissionCache {
     }
   }
 
-  /** Throws what `check` throws for a key. `judge` names the check: the same name has to mean the same verdicts. */
+  /**
+   * Runs `check` on the keys that have not passed it yet, and propagates its error. `cacheKey` identifies the check, so
+   * equal cache keys must give equal results.
+   */
   check(keys: AttachedKeys, cacheKey: string, check: (key: ByteString) => void): void {
     const entry = this.#getOrCreateEntry(cacheKey);
     if (entry.lastCheckedKey !== undefined && keys.has(entry.lastCheckedKey)) check(entry.lastCheckedKey);

@@ -3,20 +3,20 @@ import type { LeaseId } from "../base/ids.ts";
 import { bigUint64Bytes } from "../backend/uint64.ts";
 import { LeaseSchema } from "../proto/gen/lease_pb.js";
 
-/** A lease as it is stored: no absolute expiry, that starts anew with every leader. */
+/** A lease as it is stored. It has no absolute expiry time, because the countdown restarts with every new leader. */
 export interface LeaseRecord {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
-  /** From the last checkpoint, 0 if there is none. */
+  /** The remaining TTL at the last checkpoint, or 0 if there is none. */
   readonly remainingTtlSeconds: number;
 }
 
-/** Row key in bucket `lease`. */
+/** Returns a lease's row key in the `lease` bucket. */
 export function leaseKey(id: LeaseId): Uint8Array {
   return bigUint64Bytes(id);
 }
 
-/** Row value in bucket `lease`. */
+/** Encodes a lease's row value for the `lease` bucket. */
 export function encodeLease({ id, ttlSeconds, remainingTtlSeconds }: LeaseRecord): Uint8Array {
   const message = { ID: id, TTL: BigInt(ttlSeconds), RemainingTTL: BigInt(remainingTtlSeconds) };
   return toBinary(LeaseSchema, create(LeaseSchema, message));

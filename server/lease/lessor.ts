@@ -17,11 +17,11 @@ import { decodeLease, encodeLease, leaseKey } from "./lease-record.ts";
 import type { LeaseRecord } from "./lease-record.ts";
 import { ExpirySpreader } from "./expiry-spreader.ts";
 
-/** etcd's limit, in seconds. */
+/** etcd's limit on a lease's TTL. */
 export const MAX_TTL_SECONDS = 9_000_000_000;
-/** After this an expired lease that is still there is reported again. */
+/** The time after which an expired lease that has not been revoked is reported again. */
 const RETRY_MS = 3000;
-/** How often the remaining time of a long lease is worth writing down. */
+/** The interval at which the remaining TTL of a long lease is checkpointed. */
 const CHECKPOINT_MS = 5 * 60 * 1000;
 /** How many inherited leases a new primary schedules in one slice. */
 const SLICE_LEASES = 1000;
@@ -30,45 +30,45 @@ interface Lease {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   remainingTtlSeconds: number;
-  /** On the lease clock. Valid only while the lease is scheduled, so read it through `#expiryMs`. */
+  /** The expiry time on the lease clock. Valid only while the lease is scheduled, so read it through `#expiryMs`. */
   expiryMs: number;
   expiryPosition: number;
   checkpointPosition: number;
-  /** Those that are attached. Undefined: there has been none. */
+  /** The attached keys. Undefined until the first key is attached. */
   keys: LargeMap<true> | undefined;
-  /** Since somebody asked first. */
+  /** Created by the first permission check. */
   permissionCache: LeasePermissionCache | undefined;
 }
 
-/** What a keep-alive comes to. */
+/** The result of a keep-alive. */
 export type Renewal =
-  /** With a checkpoint on record, that has to be set to 0 through the log. */
+  /** If `hadCheckpoint` is true, the caller must reset the checkpoint to 0 through the log. */
   | { readonly kind: "renewed"; readonly ttlSeconds: number; readonly hadCheckpoint: boolean }
-  /** Due but not yet revoked: wait for the revoke (or for a new leader). */
+  /** The lease has expired but is not revoked yet. The caller should wait for the revocation or for a new leader. */
   | { readonly kind: "expired" }
   | { readonly kind: "unknown" }
   | { readonly kind: "not-primary" };
 
-/** What is left of a lease's time. */
+/** The remaining TTL of a lease. */
 export type Checkpoint = Pick<LeaseRecord, "id" | "remainingTtlSeconds">;
 
 export interface LessorOptions {
   readonly buffer: WriteBuffer;
   readonly sizes: SizeAccounting;
   readonly minTtlSeconds: number;
-  /** Whether checkpoints survive a change of the leader. */
+  /** Whether checkpoints are written to the store, so that they survive a restart. */
   readonly persistCheckpoints: boolean;
 }
 
 /**
- * Leases and the keys attached to them. What is replicated (grant, revoke, attach) comes through the log; when
- * a lease expires is decided by the primary alone, the leader's lessor. Times are milliseconds of a monotonic clock.
+ * Manages leases and their attached keys. Grants, revocations and attachments are replicated through the log. Only the
+ * primary, which is the leader's lessor, decides when a lease expires. Times are milliseconds on a monotonic clock.
  */
 export class Lessor {
   readonly memory = new LeaseMemory();
   readonly #options: LessorOptions;
   readonly #leases = new IdMap<Lease>();
-  /** Also of keys whose lease does not exist: a restored snapshot may hold such. */
+  /** The lease of each key. It includes keys whose lease does not exist, which a restored snapshot may contain. */
   readonly #leaseByKey = new LargeMap<LeaseId>();
   readonly #expiries = new ExpiryQueue<"expiryPosition", Lease>("expiryPosition");
   readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
@@ -87,7 +87,7 @@ export class Lessor {
     return this.#isPrimary;
   }
 
-  /** A large write is half done: which keys are attached is neither what it was nor what it will be. */
+  /** Whether a large write is partly applied. The attached keys then reflect neither the old state nor the new one. */
   get isChanging(): boolean {
     return this.#isChanging;
   }
@@ -96,7 +96,7 @@ export class Lessor {
     return this.#leases.size;
   }
 
-  /** A row of bucket `lease`. */
+  /** Loads a row of the `lease` bucket. */
   load(row: Uint8Array): void {
     const { id, ttlSeconds, remainingTtlSeconds } = decodeLease(row);
     const lease = newLease(id, Math.max(ttlSeconds, this.#options.minTtlSeconds), remainingTtlSeconds);
@@ -104,13 +104,16 @@ export class Lessor {
     this.#options.sizes.addRows(rowBytes(lease));
   }
 
-  /** Throws lease-not-found for id 0, lease-ttl-too-large, lease-exist. The TTL is raised to the minimum. */
+  /**
+   * Grants a lease. A TTL below the minimum is raised to it. Faults: lease-not-found (for ID 0), lease-ttl-too-large,
+   * lease-exist.
+   */
   grant(id: LeaseId, ttlSeconds: number, nowMs: number): LeaseRecord {
     if (id === 0n) throw new DomainError("lease-not-found");
     if (ttlSeconds > MAX_TTL_SECONDS) throw new DomainError("lease-ttl-too-large");
     if (this.#leases.has(id)) throw new DomainError("lease-exist");
     const lease = newLease(id, Math.max(ttlSeconds, this.#options.minTtlSeconds), 0);
-    // What may fail comes first: an entry that cannot be applied changes nothing.
+    // Steps that may fail come first, so that an entry that cannot be applied changes nothing.
     const [row, size] = [encodeLease(lease), rowBytes(lease)];
     this.#add(lease);
     if (this.#isPrimary) {
@@ -122,7 +125,10 @@ export class Lessor {
     return lease;
   }
 
-  /** Throws lease-not-found. Its keys are deleted before; what is still attached is let go. */
+  /**
+   * Removes a lease. The caller deletes its keys first, and any key that is still attached is detached. Fault:
+   * lease-not-found.
+   */
   revoke(id: LeaseId): void {
     const lease = this.#requireLease(id);
     for (const key of this.attachedKeys(id)) this.detach(key);
@@ -135,7 +141,10 @@ export class Lessor {
     this.#options.sizes.removeRow(rowBytes(lease));
   }
 
-  /** From the log: what the primary says that is left of leases. Ends at one that does not exist, as etcd does: then false. */
+  /**
+   * Applies checkpoints from the log, which hold the remaining TTLs that the primary reported. As etcd does, stops at
+   * the first lease that does not exist, and returns false in that case.
+   */
   applyCheckpoints(checkpoints: readonly Checkpoint[], nowMs: number): boolean {
     const { buffer, persistCheckpoints } = this.#options;
     const updates: { readonly lease: Lease; readonly remainingTtlSeconds: number; readonly row: Uint8Array }[] = [];
@@ -144,7 +153,7 @@ export class Lessor {
       if (!lease) break;
       updates.push({ lease, remainingTtlSeconds, row: encodeLease({ ...lease, remainingTtlSeconds }) });
     }
-    // Nothing can fail any more, as with `grant`.
+    // As in `grant`, nothing can fail after this point.
     for (const { lease, remainingTtlSeconds, row } of updates) {
       if (persistCheckpoints) buffer.put("lease", leaseKey(lease.id), row);
       if (this.#isPrimary) {
@@ -160,17 +169,20 @@ export class Lessor {
     return this.#leases.get(id);
   }
 
-  /** 0n if the key has none. */
+  /** Returns the ID of a key's lease, or 0n if it has none. */
   leaseOf(key: ByteString): LeaseId {
     return this.#leaseByKey.get(key) ?? 0n;
   }
 
-  /** Attached keys, in no order. */
+  /** Returns the attached keys, in no particular order. */
   attachedKeys(id: LeaseId): readonly ByteString[] {
     return [...(this.#leases.get(id)?.keys?.keys() ?? [])];
   }
 
-  /** Attached keys as bytes. In no order, as in etcd: sorting hundreds of thousands would hold up everybody. */
+  /**
+   * Returns the attached keys as bytes. As in etcd, they are not sorted, because sorting hundreds of thousands of keys
+   * would delay all other requests.
+   */
   *keysOf(id: LeaseId): Slices<readonly Uint8Array[]> {
     const keys: Uint8Array[] = [];
     const pace = new Pace();
@@ -181,7 +193,10 @@ export class Lessor {
     return keys;
   }
 
-  /** Throws what `check` throws for an attached key, which is looked at once for each `judge` (see KeyVerdicts). */
+  /**
+   * Runs `check` on a lease's keys, and propagates its error. A key that passes is checked only once per `cacheKey`
+   * (see `LeasePermissionCache`).
+   */
   checkKeys(id: LeaseId, cacheKey: string, check: (key: ByteString) => void): void {
     const lease = this.#leases.get(id);
     if (!lease?.keys) return;
@@ -189,7 +204,10 @@ export class Lessor {
     lease.permissionCache.check(lease.keys, cacheKey, check);
   }
 
-  /** Takes the key from its former lease. A lease that does not exist is noted, but never expires. */
+  /**
+   * Attaches a key to a lease, and detaches it from its previous one. An attachment to a lease that does not exist is
+   * recorded, but never expires.
+   */
   attach(key: ByteString, id: LeaseId): void {
     this.detach(key);
     this.#leaseByKey.set(key, id);
@@ -202,7 +220,7 @@ export class Lessor {
   }
 
   detach(key: ByteString): void {
-    // Without leases not even the key's hash is computed.
+    // If no key has a lease, skip the lookup to avoid hashing the key.
     const id = this.#leaseByKey.size === 0 ? undefined : this.#leaseByKey.get(key);
     if (id === undefined) return;
     this.#leaseByKey.delete(key);
@@ -239,14 +257,14 @@ export class Lessor {
       this.#scheduleInherited(must(this.#expiries.unscheduled));
   }
 
-  /** This member leads no more: nothing expires here. */
+  /** Stops acting as the primary. No lease expires on this member afterwards. */
   demote(): void {
     this.#isPrimary = false;
     this.#expiries.unscheduleAll();
     this.#checkpoints.unscheduleAll();
   }
 
-  /** The primary could not hear renewals for so long: that time does not count. */
+  /** Postpones all expiries by `byMs`, a period in which the primary could not receive renewals. */
   postpone(byMs: number): void {
     this.#pausedMs += byMs;
   }
@@ -260,19 +278,24 @@ export class Lessor {
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds, hadCheckpoint: lease.remainingTtlSeconds > 0 };
   }
 
-  /** Until expiry, 0 if it is due; where this member is not primary, all of it. Undefined: no such lease. */
+  /**
+   * Returns the time until a lease expires, 0 if it has expired, or undefined if it does not exist. A member that is
+   * not the primary returns the checkpointed TTL, or else the full TTL.
+   */
   remainingMs(id: LeaseId, nowMs: number): number | undefined {
     const lease = this.#leases.get(id);
     if (!lease) return undefined;
     return this.#isPrimary ? Math.max(0, this.#expiryMs(lease) - nowMs) : effectiveTtlSeconds(lease) * 1000;
   }
 
-  /** Leases to revoke now, the earliest first; each is reported again some seconds later until it is gone. */
+  /**
+   * Returns the expired leases to revoke, earliest first. Each is returned again every few seconds until it is revoked.
+   */
   expired(nowMs: number, limit: number): readonly LeaseId[] {
     return this.#expiries.takeDue(nowMs - this.#pausedMs, limit, RETRY_MS).map(({ id }) => id);
   }
 
-  /** Long leases whose remaining time is worth an entry in the log now. */
+  /** Returns the checkpoints of long leases that are due to be written to the log. */
   checkpoints(nowMs: number, limit: number): readonly Checkpoint[] {
     return this.#checkpoints
       .takeDue(nowMs, limit, CHECKPOINT_MS)
@@ -281,7 +304,7 @@ export class Lessor {
       .map(({ lease, left: remainingSeconds }) => ({ id: lease.id, remainingTtlSeconds: remainingSeconds }));
   }
 
-  /** All leases, soonest expiry first. */
+  /** Returns all leases, earliest expiry first. A member that is not the primary sorts them by ID. */
   *list(): Slices<readonly LeaseRecord[]> {
     const byExpiry = (a: Lease, b: Lease): number => (this.#isPrimary ? a.expiryMs - b.expiryMs : 0);
     for (; this.hasUnscheduled; yield) this.scheduleSlice();
@@ -295,7 +318,7 @@ export class Lessor {
     this.#checkpoints.add(lease);
   }
 
-  /** When a lease expires, on the monotonic clock. Only the primary may call it. */
+  /** Returns a lease's expiry time on the monotonic clock. Only the primary may call it. */
   #expiryMs(lease: Lease): number {
     this.#scheduleInherited(lease);
     return lease.expiryMs + this.#pausedMs;
@@ -338,7 +361,10 @@ function effectiveTtlSeconds(lease: Lease): number {
   return lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
 }
 
-/** For the accounting of sizes; must be the same when the lease comes and goes, so checkpoints do not count. */
+/**
+ * Returns a lease's size for size accounting. It must be the same when the lease is added and removed, so it ignores
+ * checkpoints.
+ */
 function rowBytes(lease: Lease): number {
   return 8 + encodeLease({ id: lease.id, ttlSeconds: lease.ttlSeconds, remainingTtlSeconds: 0 }).length;
 }

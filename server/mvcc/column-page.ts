@@ -1,29 +1,32 @@
 import { assert } from "../base/assert.ts";
 
-/** Keys of a block, at most. */
+/** The maximum number of keys in a block. */
 export const BLOCK_KEYS = 64;
-/** Blocks of a page: one bit of a mask each. */
+/** The number of blocks in a page. Each has one bit in the free mask. */
 const PAGE_BLOCKS = 32;
 const ALL_FREE = 0xffffffff;
 
-/** Numbers of a key that may exceed 32 bits: main, createRevision, version. */
+/** The per-key fields that may exceed 32 bits: main revision, createRevision and version. */
 const NUMBERS_PER_KEY = 3;
-/** Numbers of a key that fit into 32 bits: end of its bytes, mark, rowBytes. */
+/** The per-key fields that fit in 32 bits: the end offset of the key's bytes, the packed sub revision and rowBytes. */
 const WORDS_PER_KEY = 3;
-/** One block's part of a page. */
+/** The size of one block's columns in a page. */
 export const COLUMN_BYTES = BLOCK_KEYS * (NUMBERS_PER_KEY * 8 + WORDS_PER_KEY * 4 + 1);
 
 /**
- * Memory for the columns of some blocks. They share few large arrays, since an array costs the garbage collector
- * the same whatever its size. A place is the number of a block's first key in the page, a slot that of a key
- * in its block.
+ * Stores the columns of several blocks. The blocks share a few large arrays, because the garbage collector's cost per
+ * array does not depend on its size. A block offset is the index of a block's first key within the page. A slot is the
+ * index of a key within its block.
  */
 export class ColumnPage {
-  /** Of the key in slot s at place p, from (p + s) * 3 on: main, createRevision, version. */
+  /** The main revision, createRevision and version of each key, starting at (blockOffset + slot) * 3. */
   readonly numbers: Float64Array;
-  /** Of the block at place p, from 3 * p on, for each slot: the end of its bytes; then the marks; then rowBytes. */
+  /**
+   * Three columns per block, starting at blockOffset * 3 and indexed by slot: key end offsets, packed sub revisions and
+   * rowBytes.
+   */
   readonly words: Uint32Array;
-  /** Of the block at place p, from p on: its slots in the order of their keys. */
+  /** Each block's slots in key order, starting at blockOffset. */
   readonly order: Uint8Array;
   #freeMask = ALL_FREE;
 
@@ -57,14 +60,17 @@ export class ColumnPage {
   }
 }
 
-/** The pages of one index. */
+/** Allocates column storage for the blocks of one index. */
 export class ColumnPages {
-  /** The memory of all blocks, which they keep up to date. Free places do not count, because new blocks take them first. */
+  /**
+   * The total memory of all blocks, which the blocks keep up to date. Free space in pages is not counted, because new
+   * blocks use it first.
+   */
   blockBytes = 0;
-  /** Those with free places; full ones are known to their blocks alone. */
+  /** The pages that have free space. Full pages are referenced only by their blocks. */
   readonly #nonFullPages = new Set<ColumnPage>();
 
-  /** A place that nobody else has until it is released. */
+  /** Allocates the columns for one block. The caller owns them until it calls `release`. */
   take(): { readonly page: ColumnPage; readonly blockOffset: number } {
     const page = this.#findNonFullPage();
     const blockOffset = page.take();

@@ -1,17 +1,17 @@
 import type { Fetching } from "./fetching.ts";
 
 /**
- * An answer: there already, or made when it is sent, out of records that only it needs. An entry is applied before they
- * are fetched.
+ * A response that is either available already or built when it is sent. Building it may fetch records that only the
+ * response needs, so the entry can be applied without waiting for them.
  */
 export type Deferred<T> = { readonly value: T } | { readonly make: () => Fetching<T> };
 
-/** An answer that needs nothing more. */
+/** Wraps a response that is already available. */
 export function resolvedDeferred<T>(value: T): Deferred<T> {
   return { value };
 }
 
-/** Makes an answer, if it is not there yet. */
+/** Returns the response, building it first if necessary. */
 export function* resolveDeferred<T>(deferred: Deferred<T>): Fetching<T> {
   return "value" in deferred ? deferred.value : yield* deferred.make();
 }

@@ -1,19 +1,22 @@
 import type { RevisionKey } from "../backend/revision.ts";
 import { RevisionMap } from "./revision-map.ts";
 
-/** Reads that are remembered, at least. */
+/** At least this many recent reads are tracked. */
 const READS_PER_GENERATION = 64;
 
 /**
- * Lets a large read into the cache only when it comes for the second time (the doorkeeper of TinyLFU). Reads that never come again would
- * throw out what is hot, and their copies would cost a full collection for every few of them.
+ * Admits a large read to the cache only on its second occurrence, like the doorkeeper in TinyLFU. One-time reads would
+ * evict hot records, and copying their records would cause a full garbage collection every few reads.
  */
 export class Doorkeeper {
   #young = new RevisionMap<true>();
   #old = new RevisionMap<true>();
   #youngReads = 0;
 
-  /** A read is known by the first record that it has to fetch. */
+  /**
+   * Checks whether a read was seen recently, and records it if not. A read is identified by the first record that it
+   * must fetch.
+   */
   admits({ main, sub }: RevisionKey): boolean {
     if (this.#young.get(main, sub) ?? this.#old.get(main, sub)) return true;
     if (this.#youngReads++ === READS_PER_GENERATION)

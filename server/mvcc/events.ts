@@ -7,19 +7,22 @@ import type { KeyVersion } from "./key-version.ts";
 
 const EMPTY = new Uint8Array();
 
-/** One change of one key: what an event is made of, once somebody watches the key. */
+/** A change to one key. It is converted to an event only if the key is watched. */
 export interface KeyChange {
   readonly name: ByteString;
-  /** The name's bytes. */
+  /** The same key as `name`, as bytes. */
   readonly key: Uint8Array;
   /** Empty for a deletion. */
   readonly value: Uint8Array;
-  /** The key's lease from now on; 0n if none. */
+  /** The key's lease after the change, or 0n if it has none. */
   readonly lease: LeaseId;
   readonly version: KeyVersion;
 }
 
-/** A change as watchers see it. It may wait for a slow one, and must not keep the whole request in memory that it came with. */
+/**
+ * Converts a change to a watch event. The event may be queued for a slow watcher, so it must not keep the buffer of the
+ * whole request alive.
+ */
 export function toWatchEvent({
   key,
   value,
@@ -43,7 +46,7 @@ export function toWatchEvent({
   };
 }
 
-/** A deletion as watchers see it: the key and the revision. */
+/** Creates a delete event, which holds only the key and the revision. */
 export function deleteEvent(key: Uint8Array, main: Revision): Event {
   return {
     $typeName: "mvccpb.Event",

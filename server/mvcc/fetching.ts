@@ -3,49 +3,54 @@ import { packIntoSlabs } from "../base/slab.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
- * Work that may pause, and that reads records which memory may not hold. It yields undefined for a pause, or the revisions
- * that it needs; it goes on with their records, in that order. A number is a pause, too: whoever answers a client lets it go on when
- * there is room for so many bytes more. Who drives it holds a pin from the first yield on.
+ * A generator that can pause and can request records that are not in memory. It yields one of three values:
+ *
+ * - undefined, to pause.
+ * - A list of revisions. It is resumed with their records, in the same order.
+ * - A number of bytes. This is also a pause. A driver that serves a client resumes it once the memory budget allows
+ *   that many more bytes.
+ *
+ * The driver holds a pin from the first yield on.
  */
 export type Fetching<T> = Generator<FetchRequest, T, readonly Uint8Array[] | undefined>;
 export type FetchRequest = readonly RevisionKey[] | number | undefined;
 
-/** A revision from the key index also knows the size of its row. */
+/** A revision with the size of its row, which is known if the revision comes from the key index. */
 export type SizedRevision = RevisionKey & { readonly rowBytes?: number };
 
-/** The records that memory holds. */
+/** Access to the records that are in memory. */
 export interface RecordCache {
   record(revision: RevisionKey): Uint8Array | undefined;
-  /** The same for one of many: it is not kept any longer for having been read. */
+  /** Like `record`, but does not count as a use for eviction. Intended for large reads. */
   peek(revision: RevisionKey): Uint8Array | undefined;
-  /** Counts the records that a read found in memory, and those that it has to fetch. */
+  /** Counts a read's cache hits and misses. */
   countLookups(hits: number, misses: number): void;
-  /** Whether to keep the records of a large read, of which this is the first that memory lacks. */
+  /** Decides whether to cache the records of a large read. `first` is the first record that is not in memory. */
   admits(first: RevisionKey): boolean;
-  /** Keeps a copy of a record that was fetched. */
+  /** Caches a copy of a fetched record. */
   cacheFetched(revision: RevisionKey, record: Uint8Array): void;
 }
 
-/** Records that are fetched at a time. */
+/** The maximum number of records per fetch. */
 const BATCH_RECORDS = 512;
 /** A batch also ends with the record that brings it to this size. */
 export const BATCH_BYTES = 4 * 1024 * 1024;
-/** From so many on, records that are fetched together make a large read, */
+/** A read of at least this many records is a large read. */
 const LARGE_READ_RECORDS = 32;
-/** and so do several with so many bytes. */
+/** A read of two or more records is also large if they total at least this size. */
 const LARGE_READ_BYTES = 256 * 1024;
-/** Batches between two pauses where memory has them all. */
+/** The number of batches between pauses, even if all their records are in memory. */
 const BATCHES_PER_SLICE = 4;
 /**
- * Bytes of fetched records that one read leaves in memory. A list that is asked for again and again is found there, at least
- * its beginning, and a read of everything does not throw out what is hot.
+ * The limit on fetched bytes that one read adds to the cache. A repeated list request finds at least its first records
+ * there, while a read of all keys does not evict the hot records.
  */
 const MAX_CACHED_BYTES_PER_READ = 4 * 1024 * 1024;
 
-/** What one read may still leave in memory. */
+/** The number of bytes that one read may still add to the cache. */
 export interface CacheAllowance {
   bytes: number;
-  /** Whether the cache has been asked if it wants this read. */
+  /** Whether `admits` has been called for this read. */
   isAdmissionChecked: boolean;
 }
 
@@ -53,7 +58,10 @@ export function newCacheAllowance(): CacheAllowance {
   return { bytes: MAX_CACHED_BYTES_PER_READ, isAdmissionChecked: false };
 }
 
-/** The records of revisions that the index has named; many are gathered in slices. A read in several parts has one allowance. */
+/**
+ * Returns the records of revisions from the index. Large reads are done in slices. All parts of one read should share
+ * an allowance.
+ */
 export function* fetchRecords(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
@@ -65,7 +73,7 @@ export function* fetchRecords(
   return all;
 }
 
-/** The same for a reader who keeps no record: reads of some at a time, in their order. */
+/** Like `fetchRecords`, but yields one fetch per batch, in order, for callers that do not retain the records. */
 export function* fetchInBatches(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
@@ -110,7 +118,7 @@ function* fetchBatch(
   return records.map((record) => record ?? must(fetched[next++], "the missing records were fetched"));
 }
 
-/** Versions from the index know the length of their records. */
+/** Checks whether a read is large by count or by size. Sizes are known only for revisions from the index. */
 function isLargeRead(revisions: readonly SizedRevision[]): boolean {
   if (revisions.length < 2 || revisions.length >= LARGE_READ_RECORDS) return revisions.length >= LARGE_READ_RECORDS;
   return revisions.reduce((sum, { rowBytes = 0 }) => sum + rowBytes, 0) >= LARGE_READ_BYTES;

@@ -7,21 +7,24 @@ import type { Bucket } from "../backend/buckets.ts";
 import { decodeRevision } from "../backend/revision.ts";
 import { RevisionMap } from "./revision-map.ts";
 
-/** What a hash is computed of: the rows up to `revision`, as a compaction at `compactRevision` has left them. */
+/** The input of a hash: the rows up to `revision` that remain after a compaction at `compactRevision`. */
 export interface HashPoint {
   readonly revision: Revision;
   /** -1 if the store was never compacted. */
   readonly compactRevision: Revision;
 }
 
-/** A map that grows is copied as a whole: of a million entries in one map that would hold the event loop. */
+/**
+ * The set is sharded because a growing Map is copied as a whole. With a million entries, that would block the event
+ * loop.
+ */
 const SHARDS = 128;
-/** Revisions that share an entry, a bit each: as many as a small integer has. */
+/** The number of revisions per map entry, one bit each. It is chosen so that an entry fits in a V8 small integer. */
 const BITS_PER_ENTRY = 30;
 
 /**
- * The revisions that a compaction at some revision keeps: per key the newest, unless that is a deletion. Asked only for
- * those up to the last compaction, so no others are remembered.
+ * The revisions that a compaction at a given revision would keep: the newest of each key, unless it is a tombstone.
+ * Only revisions up to the last compaction are ever looked up, so later ones are not stored.
  */
 export class KeepSet {
   readonly #compactRevision: Revision;
@@ -32,7 +35,7 @@ export class KeepSet {
     this.#compactRevision = compactRevision;
   }
 
-  /** Whether nothing was added, remembered or not. */
+  /** Whether `add` was never called, even with a revision that is not stored. */
   get isEmpty(): boolean {
     return this.#isEmpty;
   }
@@ -55,7 +58,10 @@ export class KeepSet {
   }
 }
 
-/** Neighbours share an entry: the first changes of revisions that follow each other, and the later changes of one revision. */
+/**
+ * Maps a revision to a bit in a map entry. Neighbors share an entry: either the first changes of consecutive revisions,
+ * or the later changes of one revision.
+ */
 function bitPosition(main: Revision, sub: number): readonly [row: number, column: number, bit: number] {
   return sub === 0
     ? [Math.floor(main / BITS_PER_ENTRY), 0, 1 << (main % BITS_PER_ENTRY)]
@@ -67,13 +73,13 @@ export interface HashKvResult extends HashPoint {
 }
 
 export interface HashKvOptions extends HashPoint {
-  /** For `revision`, not for the compact revision: etcd's rule. */
+  /** The keep set for `revision`, not for the compact revision, as in etcd. */
   readonly keep: KeepSet;
 }
 
 /**
- * HashKV as etcd computes it (storage/mvcc/hash.go): CRC-32C over "key" and every row of bucket `key` up to the
- * revision that a compaction would have kept. Feed all rows in order; keys without the bucket's prefix.
+ * Computes HashKV as etcd does (storage/mvcc/hash.go). It is the CRC-32C of "key" and of every row in the bucket `key`,
+ * up to the revision, that a compaction would have kept. Pass all rows in order, with keys that have no bucket prefix.
  */
 export class HashKv {
   readonly #options: HashKvOptions;
@@ -102,13 +108,13 @@ export class HashKv {
   }
 }
 
-/** Rows that may differ between members without harm, so the hash over everything leaves them out. */
+/** Rows that may legitimately differ between members, so the hash of replicated data excludes them. */
 const LOCAL_META = [META.consistentIndex, META.term, META.storageVersion];
 
 /**
- * The hash over all buckets: name, then keys and values, without lengths. Call `bucket` before its rows, for
- * empty buckets too, in order. `everything` is what etcdutl's snapshot status computes; the Hash RPC leaves
- * members' local rows out.
+ * Hashes all buckets: each bucket's name, then its keys and values, without lengths. Call `bucket` for every bucket in
+ * order, including empty ones, before passing its rows. The scope "everything" matches `etcdutl snapshot status`. The
+ * Hash RPC uses "replicated", which excludes member-local rows.
  */
 export class BackendHash {
   readonly #isEverything: boolean;
@@ -134,10 +140,10 @@ export class BackendHash {
   }
 }
 
-/** As many hashes of compactions as etcd keeps, in memory only. */
+/** The number of compaction hashes to keep, as in etcd. They are held only in memory. */
 const MAX_HASHES = 10;
 
-/** The hashes that finished compactions left, newest last; what members compare to find corruption. */
+/** The hashes of recent compactions, newest last. Members compare them to detect corruption. */
 export class CompactionHashes {
   #hashes: readonly HashKvResult[] = [];
 
@@ -145,7 +151,7 @@ export class CompactionHashes {
     return this.#hashes.find((hash) => hash.revision === revision);
   }
 
-  /** Newest first. */
+  /** Returns the hashes, newest first. */
   list(): readonly HashKvResult[] {
     return this.#hashes.toReversed();
   }

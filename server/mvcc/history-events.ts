@@ -12,30 +12,41 @@ import { decodeRecord } from "./record-codec.ts";
 import { decodeRevision } from "../backend/revision.ts";
 import { passesFilter, type WatchTarget } from "./watch-target.ts";
 
-/** Looks at whether an event is for somebody, between two pauses. */
+/** The number of checks of an event against a reader group between two pauses. */
 const CHECKS_PER_SLICE = 20_000;
 
-/** Places in all lists of one revision: hundreds of overlapping ranges may each have all of its events. */
+/**
+ * The limit on the total length of one revision's event lists. Hundreds of overlapping ranges may each match all of its
+ * events.
+ */
 const MAX_LIST_ENTRIES = 2_000_000;
 
-/** The events that one pass has made of a revision, which all its lists share. */
+/**
+ * The size of the events that one pass decoded from a revision. All event lists of that revision share those events.
+ */
 export interface RevisionCopy {
   eventCount: number;
-  /** Of their records. */
+  /** The total size of the events' records. */
   bytes: number;
 }
 
 const copies = new WeakMap<readonly Event[], RevisionCopy>();
 
-/** What a list's events are a part of, if they were read from history for several lists. */
+/**
+ * Returns the copy that an event list shares with other lists, or undefined if it was not read from history for several
+ * lists.
+ */
 export function sharedRevisionCopy(events: readonly Event[]): RevisionCopy | undefined {
   return copies.get(events);
 }
 
-/** Somebody who reads history. */
+/** A watcher that reads events from history. */
 export type HistoryReader = Omit<WatchTarget, "minRevision">;
 
-/** Readers that want the same events get the same array: one revision may have hundreds of thousands. */
+/**
+ * Readers with the same range and filters. They share one array, because a revision may have hundreds of thousands of
+ * events.
+ */
 interface ReaderGroup<Reader> {
   readonly target: HistoryReader;
   readonly range: KeyRange;
@@ -43,18 +54,24 @@ interface ReaderGroup<Reader> {
   events: Event[];
 }
 
-/** Makes whole revisions of the rows of bucket `key`, whatever pieces these come in, and hands them to many readers. */
+/**
+ * Assembles rows of the bucket `key` into complete revisions, however the rows are batched, and delivers the events to
+ * many readers.
+ */
 export class HistoryEvents<Reader extends HistoryReader> {
   #groups: readonly ReaderGroup<Reader>[];
   readonly #deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void;
   readonly #onDropped: (reader: Reader) => void;
-  /** Those for whom the present revision has events. */
+  /** The groups that match at least one event of the current revision. */
   readonly #groupsWithEvents = new Set<ReaderGroup<Reader>>();
   #revision: Revision = 0;
   #copy: RevisionCopy = { eventCount: 0, bytes: 0 };
   #listEntries = 0;
 
-  /** `leaveOut`: a revision is too large for all lists at once. That reader gets nothing from there on, and has to come again. */
+  /**
+   * `onDropped` is called for a reader that is dropped because a revision's event lists have grown too large. The
+   * reader gets no events from that revision on, and must be served by a later pass.
+   */
   constructor(
     readers: readonly Reader[],
     deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void,
@@ -65,7 +82,7 @@ export class HistoryEvents<Reader extends HistoryReader> {
     this.#onDropped = onDropped;
   }
 
-  /** The next rows, in order. */
+  /** Processes the next rows, which must be in revision order. */
   *addRows(rows: readonly StoreRow[]): Slices<void> {
     let checks = 0;
     for (const [storeKey, record] of rows) {
@@ -80,7 +97,7 @@ export class HistoryEvents<Reader extends HistoryReader> {
     }
   }
 
-  /** The last revision is complete. */
+  /** Delivers the events of the current revision, which must be complete. */
   finish(): void {
     for (const group of this.#groupsWithEvents) {
       const { events, readers } = group;

@@ -4,19 +4,19 @@ import { packSubRevision } from "../backend/revision.ts";
 import { bigVarintSize, WireReader, WireWriter } from "../proto/wire.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
 
-/** A key as a page of the saved index has it: its versions from the oldest on, and the lease that it hangs on (0n: none). */
+/** A key in a page of the saved index, with its versions (oldest first) and its lease (0n if none). */
 export interface SavedKey {
   readonly key: ByteString;
   readonly lease: LeaseId;
   readonly versions: readonly KeyVersion[];
 }
 
-/** Bytes from which on a page is full. */
+/** The size at which a page is full. */
 const PAGE_BYTES = 256 * 1024;
-/** What a version takes at most: five counters. */
+/** The maximum encoded size of a version, which is five varints. */
 const VERSION_BYTES = 5 * 8;
 
-/** Fills pages with keys, in their order. */
+/** Encodes keys into pages. Keys must be added in order. */
 export class IndexPageWriter {
   #writer = new WireWriter(new Uint8Array(PAGE_BYTES));
 
@@ -44,7 +44,7 @@ export class IndexPageWriter {
     }
   }
 
-  /** What was added since the last page. */
+  /** Returns the current page and starts a new one. */
   take(): Uint8Array {
     const page = this.#writer.buffer.slice(0, this.#writer.position);
     this.#writer.position = 0;
@@ -60,7 +60,7 @@ export class IndexPageWriter {
   }
 }
 
-/** The keys of a page, in their order. Throws a WireError for what is no page. */
+/** Yields the keys of a page in order. Throws a WireError if the page is malformed. */
 export function* readIndexPage(page: Uint8Array): Generator<SavedKey> {
   const reader = new WireReader(page);
   while (!reader.done) {

@@ -3,7 +3,7 @@ import type { ByteString } from "../base/byte-string.ts";
 
 interface Node<V> {
   readonly from: ByteString;
-  /** Undefined: to the end. */
+  /** The exclusive end, or undefined if the interval is unbounded. */
   readonly to: ByteString | undefined;
   readonly value: V;
   height: number;
@@ -17,8 +17,9 @@ type Tree<V> = Node<V> | undefined;
 type Side = "left" | "right";
 
 /**
- * Intervals [from, to) of keys with a value each, asked for all that hold a key: an AVL tree in the order of the
- * intervals whose nodes know the largest end below them. Clients choose the intervals, so its balance must not depend on luck.
+ * Maps key intervals [from, to) to values, and finds all intervals that contain a key. It is an AVL tree ordered by
+ * interval, in which each node stores the largest end in its subtree. Clients choose the intervals, so the tree must
+ * stay balanced for any input.
  */
 export class IntervalTree<V> {
   #root: Tree<V>;
@@ -28,7 +29,7 @@ export class IntervalTree<V> {
     return this.#size;
   }
 
-  /** The value of exactly this interval. */
+  /** Returns the value of exactly this interval. */
   get(from: ByteString, to: ByteString | undefined): V | undefined {
     let node = this.#root;
     while (node) {
@@ -39,20 +40,20 @@ export class IntervalTree<V> {
     return undefined;
   }
 
-  /** The interval must not be there yet. */
+  /** Adds an interval, which must not be in the tree yet. */
   add(from: ByteString, to: ByteString | undefined, value: V): void {
     const node: Node<V> = { from, to, value, height: 1, left: undefined, right: undefined, maxTo: to };
     this.#root = insert(this.#root, node);
     this.#size++;
   }
 
-  /** The interval must be there. */
+  /** Removes an interval, which must be in the tree. */
   remove(from: ByteString, to: ByteString | undefined): void {
     this.#root = remove(this.#root, from, to);
     this.#size--;
   }
 
-  /** Visits the values of all intervals that hold the key. */
+  /** Visits the values of all intervals that contain the key. */
   stab(key: ByteString, visit: (value: V) => void): void {
     stab(this.#root, key, visit);
   }
@@ -82,7 +83,7 @@ function remove<V>(root: Tree<V>, from: ByteString, to: ByteString | undefined):
   return rebalance(root);
 }
 
-/** What was below a node that goes: the next interval takes its place. */
+/** Joins the subtrees of a removed node. Its in-order successor replaces it. */
 function joinSubtrees<V>(left: Tree<V>, right: Tree<V>): Tree<V> {
   if (!left || !right) return left ?? right;
   let successor = right;
@@ -101,7 +102,7 @@ function rebalance<V>(node: Node<V>): Node<V> {
   return rotate(node, high, low);
 }
 
-/** The child on the side `up` takes the node's place. */
+/** Rotates the subtree so that the child on side `up` becomes its root. */
 function rotate<V>(node: Node<V>, up: Side, down: Side): Node<V> {
   const child = must(node[up]);
   node[up] = child[down];

@@ -14,31 +14,39 @@ import { FIXED_PAST_BYTES, PastVersions } from "./past-versions.ts";
 
 const PACKED_SUB_COLUMN = BLOCK_KEYS;
 const ROW_BYTES_COLUMN = 2 * BLOCK_KEYS;
-/** Bytes to spare that are always allowed: with long keys a block would otherwise take much more than it needs. */
+/**
+ * This much spare capacity is always allowed. Beyond it, the spare capacity is capped, or a block with long keys would
+ * be much larger than necessary.
+ */
 const ALLOWED_SPARE_BYTES = 1024;
-/** Up to so many bytes a loop copies faster than a call. */
+/** Up to this many bytes, a loop copies faster than a call to `set`. */
 const MAX_LOOPED_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
-/** The columns, and what V8 and the allocator hold for a block, its array and its entry in the tree. */
+/**
+ * A block's fixed memory: its columns, plus the V8 and allocator overhead for the block, its array and its tree entry.
+ */
 export const FIXED_BLOCK_BYTES = COLUMN_BYTES + 448;
-/** A block has room for this many more keys, unless keys are being appended to it. */
+/** The number of additional keys to allocate capacity for, unless keys are being appended in order. */
 const SPARE_KEYS = 8;
-/** A block of keys that are written in random order counts as if all such blocks had this many keys and this much room. */
+/**
+ * Blocks that are written in random order are accounted for as if they all had this many keys and this share of spare
+ * capacity.
+ */
 const TYPICAL_KEYS = 44;
 const TYPICAL_SPARE_SHARE = 1 / 8;
 
-/** The share of its fixed memory that a block with so many keys counts at least. */
+/** Returns the minimum share of its fixed memory that is accounted to a block with this many keys. */
 export function fixedShare(keys: number): number {
   return Math.min(Math.max(keys, BLOCK_KEYS / 2), TYPICAL_KEYS) / TYPICAL_KEYS;
 }
 
 /**
- * Some keys that follow each other, with their versions, in typed arrays: a leaf of the index. An object for each
- * key would cost the garbage collector a visit each, and with a million keys a pause of hundreds of milliseconds.
+ * A leaf of the index. It stores consecutive keys and their versions in typed arrays. With an object per key, the
+ * garbage collector would visit each one, and would pause for hundreds of milliseconds at a million keys.
  *
- * A position counts the keys in their order; a slot is where a key's columns are, in the order of arrival, and
- * stays the same until the block changes its keys. What all keys begin with is stored once, the rests of the keys
- * follow each other in the order of slots.
+ * A position is a key's index in key order. A slot is the index of the key's columns, assigned in insertion order.
+ * Slots are stable until the block's set of keys changes. The keys' common prefix is stored once, and their suffixes
+ * are concatenated in slot order.
  */
 export class KeyBlock {
   next: KeyBlock | undefined;
@@ -60,7 +68,10 @@ export class KeyBlock {
     this.#updateAccounting();
   }
 
-  /** A block with no spare room after `previous`. Its key at position `i` is a copy of that in `slots[i]` of `sources[i]`. */
+  /**
+   * Creates a block without spare capacity and links it after `previous`. Its key at position `i` is copied from slot
+   * `slots[i]` of `sources[i]`.
+   */
   static packed(
     pages: ColumnPages,
     previous: KeyBlock | undefined,
@@ -92,9 +103,9 @@ export class KeyBlock {
   }
 
   /**
-   * The memory that this block counts as. A start packs all blocks, and writes in random order then split nearly all of
-   * them within a short time. Such keys therefore count the same however full their block is, so that the count of the
-   * index does not rise above its level before the start.
+   * The accounted memory of this block. All blocks are packed at startup, and writes in random order then split nearly
+   * all of them within a short time. Such keys are therefore accounted the same regardless of how full their block is,
+   * so that the accounted size of the index does not exceed its size before the restart.
    */
   get bytes(): number {
     const [past, count] = [this.#past, this.#count];
@@ -112,7 +123,7 @@ export class KeyBlock {
     return this.#count === BLOCK_KEYS;
   }
 
-  /** Of the versions before the newest ones; undefined if there are none. */
+  /** The keys' older versions, or undefined if there are none. */
   get past(): PastVersions | undefined {
     return this.#past;
   }
@@ -159,7 +170,10 @@ export class KeyBlock {
     );
   }
 
-  /** The position of a key; if it is not here, the complement of the one where it belongs, which is negative. */
+  /**
+   * Returns a key's position. If the key is absent, returns the bitwise complement of its insertion position, which is
+   * negative.
+   */
   find(key: ByteString): number {
     const prefix = this.#prefix;
     if (!key.startsWith(prefix)) return key < prefix ? ~0 : ~this.#count;
@@ -193,7 +207,7 @@ export class KeyBlock {
     return this.#sharedBetweenSlots(this.slotAt(position - 1), this.slotAt(position));
   }
 
-  /** A key that is not here comes to its position; the block must not be full. */
+  /** Inserts a new key at its position. The block must not be full. */
   insert(position: number, key: ByteString, version: KeyVersion): void {
     assert(!this.isFull, "a full block is split before a key is added");
     const hasCapacity =
@@ -212,7 +226,7 @@ export class KeyBlock {
     this.#updateAccounting();
   }
 
-  /** A key that is here has a new version. */
+  /** Adds a new version of an existing key. */
   add(slot: number, version: KeyVersion): void {
     this.#past ??= new PastVersions();
     const { numbers } = this.#page;
@@ -229,7 +243,7 @@ export class KeyBlock {
     this.#updateAccounting();
   }
 
-  /** Cuts the block in two: gives the keys from `position` on to a new block after this one. */
+  /** Moves the keys from `position` on to a new block after this one, and returns the new block. */
   split(position: number): KeyBlock {
     const right = new KeyBlock(this.#pages);
     right.next = this.next;
@@ -245,7 +259,7 @@ export class KeyBlock {
     return right;
   }
 
-  /** Leaves only the keys in some slots, at least one, and frees what versions took that have been dropped. */
+  /** Keeps only the selected slots, of which there must be at least one. Also frees the memory of dropped versions. */
   retain(isKept: (slot: number) => boolean): void {
     const retainedSlots = this.#slots().filter(isKept);
     if (retainedSlots.length < this.#count) this.#load(this, retainedSlots);
@@ -253,7 +267,7 @@ export class KeyBlock {
     this.#updateAccounting();
   }
 
-  /** The block has left the index. */
+  /** Removes the block from the linked list and releases its columns. */
   unlink(): void {
     if (this.previous) this.previous.next = this.next;
     if (this.next) this.next.previous = this.previous;
@@ -261,7 +275,10 @@ export class KeyBlock {
     this.#pages.release(this.#page, this.#blockOffset);
   }
 
-  /** Unlinks a block that is never read again, and frees its arrays. As garbage they would double a packed index. */
+  /**
+   * Unlinks a block that is never read again, and frees its arrays immediately. Left to the garbage collector, they
+   * would double the memory use during packing.
+   */
   discard(): void {
     this.unlink();
     freeNow(this.#bytes);
@@ -283,12 +300,15 @@ export class KeyBlock {
     words[this.#blockOffset * 3 + ROW_BYTES_COLUMN + slot] = version.rowBytes;
   }
 
-  /** In the order of their keys. */
+  /** Returns the slots in key order. */
   #slots(): Uint8Array {
     return this.#page.order.slice(this.#blockOffset, this.#blockOffset + this.#count);
   }
 
-  /** Takes over keys of a block, which may be itself, from these slots, given in the order of keys. */
+  /**
+   * Replaces this block's contents with the given slots of `source`, which may be this block. The slots must be in key
+   * order.
+   */
   #load(source: KeyBlock, slots: Uint8Array): void {
     const prefix = source.#commonPrefix(slots);
     let used = 0;
@@ -312,7 +332,10 @@ export class KeyBlock {
     this.#updateAccounting();
   }
 
-  /** Copies a key's columns to the slot and position `to` of another place, where its bytes end at `end`. */
+  /**
+   * Copies a key's columns to another block's columns. `to` is its new slot and position, and `end` is the new end
+   * offset of its bytes.
+   */
   #copyColumns(slot: number, end: number, page: ColumnPage, blockOffset: number, to: number): void {
     page.words[blockOffset * 3 + to] = end;
     page.order[blockOffset + to] = to;
@@ -323,7 +346,7 @@ export class KeyBlock {
     page.words[blockOffset * 3 + ROW_BYTES_COLUMN + to] = this.#word(ROW_BYTES_COLUMN + slot);
   }
 
-  /** Makes the bytes ready for a key that does not begin as the others do, or that finds too little room. */
+  /** Reallocates the suffix array for a key that lacks the common prefix or does not fit. */
   #reallocateFor(key: ByteString, isAppend: boolean): void {
     const count = this.#count;
     const prefix = this.#prefixWith(key);
@@ -338,9 +361,13 @@ export class KeyBlock {
     this.#prefix = prefix;
   }
 
-  /** Writes all keys without their first `skip` bytes, which takes `used` bytes, and notes where each ends. */
+  /**
+   * Copies all keys without their first `skip` bytes, and updates their end offsets. `used` is the total size of the
+   * result.
+   */
   #copySuffixes(skip: number, bytes: Uint8Array, used: number): void {
-    // From the last slot on, since where a key starts is known from the end of the one before.
+    // Iterate backward, because a key's start is read from the previous slot's end offset, which must still be the old
+    // one.
     for (let slot = this.#count - 1, end = used; slot >= 0; slot--) {
       const start = end - this.keyLength(slot) + skip;
       this.#copyKey(slot, skip, bytes, start);
@@ -349,13 +376,19 @@ export class KeyBlock {
     }
   }
 
-  /** The first key comes after a full block, and more like those of that one are likely to follow. */
+  /**
+   * Returns the capacity for a block's first key. After a full block, the keys to come probably resemble that block's
+   * keys.
+   */
   #initialCapacity(needed: number): number {
     const { previous } = this;
     return previous ? Math.max(needed, previous.#usedBytes()) : suffixCapacity(1, needed, true);
   }
 
-  /** What all keys begin with once this one is here; for the first key what it shares with those before. */
+  /**
+   * Returns the common prefix after adding `key`. In an empty block, it is the part that `key` shares with the previous
+   * block's prefix.
+   */
   #prefixWith(key: ByteString): ByteString {
     const last = this.#count - 1;
     if (last >= 0) return copyPrefix(key, Math.min(this.#sharedWithKey(0, key), this.#sharedWithKey(last, key)));
@@ -364,7 +397,7 @@ export class KeyBlock {
     return key.startsWith(before) ? before : copyPrefix(key, commonPrefixLength(key, before));
   }
 
-  /** How many characters the key shares with the one at a position. */
+  /** Returns the length of the common prefix of `key` and the key at `position`. */
   #sharedWithKey(position: number, key: ByteString): number {
     const shared = commonPrefixLength(key, this.#prefix);
     if (shared < this.#prefix.length) return shared;
@@ -372,14 +405,17 @@ export class KeyBlock {
     return shared + sharedLength(key, shared, this.#bytes, this.#start(slot), this.#end(slot));
   }
 
-  /** What the keys in these slots begin with: what the first and the last share. */
+  /**
+   * Returns the common prefix of the keys in these slots. They are in key order, so it is that of the first and the
+   * last.
+   */
   #commonPrefix(slots: Uint8Array): ByteString {
     const first = slots[0] as number;
     const length = this.#sharedBetweenSlots(first, slots[slots.length - 1] as number);
     return length === this.#prefix.length ? this.#prefix : copyPrefix(this.keyOf(first), length);
   }
 
-  /** How many bytes the keys in two slots share. */
+  /** Returns the length of the common prefix of the keys in two slots. */
   #sharedBetweenSlots(first: number, last: number): number {
     const bytes = this.#bytes;
     const start = this.#start(first);
@@ -394,7 +430,7 @@ export class KeyBlock {
     return this.#prefix.length + this.#end(slot) - this.#start(slot);
   }
 
-  /** Writes the key's bytes from the one numbered `skip` on to `at`; returns where they end. */
+  /** Copies a key without its first `skip` bytes to `offset` in `into`. Returns the end offset. */
   #copyKey(slot: number, skip: number, into: Uint8Array, offset: number): number {
     const bytes = this.#bytes;
     const prefix = this.#prefix;
@@ -423,7 +459,10 @@ export class KeyBlock {
   }
 }
 
-/** How many bytes to take for so many rests of keys with so many bytes: room for more, as long as more may come. */
+/**
+ * Returns the capacity to allocate for `keys` suffixes of `used` bytes in total. It includes spare capacity unless the
+ * block is full.
+ */
 function suffixCapacity(keys: number, used: number, isAppend: boolean): number {
   const spareKeys = Math.min(BLOCK_KEYS - keys, isAppend ? keys + 6 : SPARE_KEYS);
   return used + Math.min(Math.ceil((used / keys) * spareKeys), Math.max(used, ALLOWED_SPARE_BYTES));

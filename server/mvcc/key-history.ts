@@ -3,27 +3,29 @@ import type { Revision } from "../base/ids.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 
-/** What reading needs of a key's versions. */
+/** Read access to the versions of one key. */
 export interface KeyHistory {
   readonly key: ByteString;
-  /** Whether the newest version is a value. */
+  /** Whether the key exists, meaning that its newest version is not a tombstone. */
   readonly isAlive: boolean;
-  /** Of the newest version. */
+  /** The create revision of the newest version. */
   readonly createRevision: Revision;
-  /** Of the newest version. */
+  /** The version number of the newest version. */
   readonly version: number;
   newest(): KeyVersion;
   isAliveAt(revision: Revision): boolean;
-  /** The newest version at the revision, a deletion too; undefined before the first. */
+  /**
+   * Returns the newest version at or before the revision, which may be a tombstone. Returns undefined if there is none.
+   */
   at(revision: Revision): KeyVersion | undefined;
 }
 
-/** All keys in order, for reading. */
+/** Read access to all keys, in order. */
 export interface HistoryIndex {
   get(key: ByteString): KeyHistory | undefined;
   /**
-   * Visits at most `limit` keys, dead ones too; returns where to go on, undefined at the end of the range. The
-   * visitor must neither change the index nor keep the history, which may be the same object at every visit.
+   * Visits at most `limit` keys, including deleted ones. Returns the rest of the range, or undefined at its end. The
+   * visitor must not modify the index or retain the history, which may be the same object on every visit.
    */
   scan(range: KeyRange, limit: number, visit: (history: KeyHistory) => void): KeyRange | undefined;
 }

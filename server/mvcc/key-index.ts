@@ -7,8 +7,9 @@ import type { KeyVersion } from "./key-version.ts";
 const NO_VERSIONS: readonly KeyVersion[] = [];
 
 /**
- * The history of one key, as a handle: the numbers are in the key's block. It is valid until keys come to the index
- * or leave it, a visitor's one only during the visit; new versions of keys that are there do not disturb it.
+ * A handle to the history of one key, whose data is stored in the key's block. The handle is valid until a key is added
+ * to or removed from the index. New versions of existing keys do not invalidate it. A handle passed to a visitor is
+ * valid only during that visit.
  */
 export class KeyIndex implements KeyHistory {
   #block: KeyBlock;
@@ -19,14 +20,14 @@ export class KeyIndex implements KeyHistory {
     this.#slot = slot;
   }
 
-  /** Becomes the handle of another key. */
+  /** Points the handle at another key. */
   moveTo(block: KeyBlock, slot: number): this {
     this.#block = block;
     this.#slot = slot;
     return this;
   }
 
-  /** Made of the block's bytes at every call. */
+  /** The key. It is rebuilt from the block's bytes on every access. */
   get key(): ByteString {
     return this.#block.keyOf(this.#slot);
   }
@@ -39,12 +40,12 @@ export class KeyIndex implements KeyHistory {
     return !this.#block.isTombstone(this.#slot);
   }
 
-  /** Of the newest version. */
+  /** The create revision of the newest version. */
   get createRevision(): Revision {
     return this.#block.createRevision(this.#slot);
   }
 
-  /** Of the newest version. */
+  /** The version number of the newest version. */
   get version(): number {
     return this.#block.version(this.#slot);
   }
@@ -53,7 +54,7 @@ export class KeyIndex implements KeyHistory {
     return this.#block.newest(this.#slot);
   }
 
-  /** The versions after one revision and up to another, oldest first. */
+  /** Returns the versions in (after, revision], oldest first. */
   versionsBetween(after: Revision, revision: Revision): readonly KeyVersion[] {
     const { past } = this.#block;
     const main = this.#block.main(this.#slot);
@@ -72,7 +73,7 @@ export class KeyIndex implements KeyHistory {
     this.#block.add(this.#slot, next);
   }
 
-  /** Whether the key has a value at the revision. */
+  /** Checks whether the key exists at the revision. */
   isAliveAt(revision: Revision): boolean {
     if (this.#block.main(this.#slot) <= revision) return this.isAlive;
     const { past } = this.#block;
@@ -80,7 +81,9 @@ export class KeyIndex implements KeyHistory {
     return past !== undefined && count > 0 && !past.isTombstone(this.#slot, count - 1);
   }
 
-  /** The newest version at the revision, a deletion too; undefined before the first. */
+  /**
+   * Returns the newest version at or before the revision, which may be a tombstone. Returns undefined if there is none.
+   */
   at(revision: Revision): KeyVersion | undefined {
     if (this.#block.main(this.#slot) <= revision) return this.newest();
     const { past } = this.#block;
@@ -89,9 +92,10 @@ export class KeyIndex implements KeyHistory {
   }
 
   /**
-   * Drops what a compaction at `revision` makes unreachable: every version older than the newest one at it,
-   * and that one too if it is a deletion from before `revision` (exactly at it the deletion stays until the
-   * next compaction, as in etcd since 3.5.16). Returns whether anything is left; if not, the key has to go.
+   * Drops the versions that a compaction at `revision` makes unreachable, and appends them to `dropped`. These are all
+   * versions older than the newest one at `revision`. That one is dropped too if it is a tombstone from before
+   * `revision`. A tombstone at exactly `revision` stays until the next compaction, as in etcd since 3.5.16. Returns
+   * false if no version remains, in which case the caller must remove the key.
    */
   compact(revision: Revision, dropped: KeyVersion[]): boolean {
     const { past } = this.#block;

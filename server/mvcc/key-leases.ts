@@ -2,13 +2,13 @@ import type { ByteString } from "../base/byte-string.ts";
 import type { LeaseId } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
 
-/** Which lease owns which key, as writing keys needs it; the lessor is the real one. */
+/** The lease operations that writing keys requires. The lessor implements them. */
 export interface KeyLeases {
-  /** 0n if none. */
+  /** Returns the key's lease, or 0n if it has none. */
   leaseOf(key: ByteString): LeaseId;
-  /** Takes the key from its former lease, if any. */
+  /** Attaches the key to a lease, and detaches it from its previous lease, if any. */
   attach(key: ByteString, lease: LeaseId): void;
   detach(key: ByteString): void;
-  /** Does work that attaches and detaches in slices. Whoever looks in between is told to wait. */
+  /** Runs sliced work that attaches and detaches keys. Readers of the attachments must wait until it completes. */
   updateInSlices(work: Slices<void>): Slices<void>;
 }

@@ -1,11 +1,11 @@
 import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
 
-/** The first characters of a key, as a string that does not keep the key alive. */
+/** Returns a copy of a key's first `length` characters. Unlike a slice, the copy does not keep the key in memory. */
 export function copyPrefix(key: ByteString, length: number): ByteString {
   return byteString(bytesOf(key.slice(0, length)));
 }
 
-/** How many characters two keys have in common at their beginnings. */
+/** Returns the length of the common prefix of two keys. */
 export function commonPrefixLength(a: ByteString, b: ByteString): number {
   const length = Math.min(a.length, b.length);
   let shared = 0;
@@ -13,7 +13,7 @@ export function commonPrefixLength(a: ByteString, b: ByteString): number {
   return shared;
 }
 
-/** How many characters of the key from `keyFrom` on are the bytes from `from` on, before `to`. */
+/** Returns the length of the common prefix of key[keyFrom..] and bytes[from, to). */
 export function sharedLength(key: ByteString, keyFrom: number, bytes: Uint8Array, from: number, to: number): number {
   const length = Math.min(key.length - keyFrom, to - from);
   let shared = 0;
@@ -21,7 +21,7 @@ export function sharedLength(key: ByteString, keyFrom: number, bytes: Uint8Array
   return shared;
 }
 
-/** How the key from `keyFrom` on compares with the bytes between `from` and `to`: negative if it comes before them. */
+/** Compares key[keyFrom..] with bytes[from, to). The result is negative if the key sorts first. */
 export function compareSuffix(key: ByteString, keyFrom: number, bytes: Uint8Array, from: number, to: number): number {
   const shared = sharedLength(key, keyFrom, bytes, from, to);
   const keyRemaining = key.length - keyFrom - shared;

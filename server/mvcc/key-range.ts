@@ -1,14 +1,17 @@
 import { byteString } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 
-/** Keys with from ≤ key < to; `to` undefined: all keys from `from` on. */
+/** The keys in [from, to). If `to` is undefined, the range has no upper bound. */
 export interface KeyRange {
   readonly from: ByteString;
   readonly to: ByteString | undefined;
   readonly isSingle: boolean;
 }
 
-/** The range that a request means: an empty end is the one key, an end of one zero byte is "from the key on". */
+/**
+ * Converts a request's key and range end. An empty end selects the single key, and an end of one zero byte selects all
+ * keys from `key` on.
+ */
 export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
   const from = byteString(key);
   if (rangeEnd.length === 0) return { from, to: `${from}\0`, isSingle: true };
@@ -16,7 +19,7 @@ export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
   return { from, to: byteString(rangeEnd), isSingle: false };
 }
 
-/** Whether the range holds the key. */
+/** Checks whether the range contains the key. */
 export function isWithin(range: KeyRange, key: ByteString): boolean {
   return key >= range.from && (range.to === undefined || key < range.to);
 }

@@ -2,26 +2,29 @@ import type { Revision } from "../base/ids.ts";
 import { integer } from "../base/integer.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
-/** One state that a key had: where its record lies, and what the index knows without reading it. */
+/**
+ * One version of a key: the revision that locates its record, and the metadata that the index has without reading the
+ * record.
+ */
 export interface KeyVersion extends RevisionKey {
   readonly createRevision: Revision;
-  /** Changes since creation, from 1; 0 for a deletion. */
+  /** The number of writes since the key was created, starting at 1. It is 0 for a tombstone. */
   readonly version: number;
-  /** Bytes of the row in the store, for the accounting of sizes. */
+  /** The size of the row in the store, for size accounting. */
   readonly rowBytes: number;
 }
 
-/** What a record takes besides its own bytes until the answer is made. */
+/** The memory overhead of each record while a response is being built. */
 export const RECORD_OVERHEAD_BYTES = 256;
 
-/** The memory that the records of some versions take. */
+/** Estimates the memory that the records of these versions need. */
 export function recordBytes(versions: readonly KeyVersion[]): number {
   let bytes = 0;
   for (const { rowBytes } of versions) bytes += rowBytes + RECORD_OVERHEAD_BYTES;
   return bytes;
 }
 
-/** The version as an object, from the numbers that the index keeps. */
+/** Creates a KeyVersion from the numbers that the index stores. */
 export function keyVersion(
   main: number,
   packedSub: number,

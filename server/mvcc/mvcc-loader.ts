@@ -11,16 +11,16 @@ import { decodeRecord } from "./record-codec.ts";
 import { decodeRevision, packSubRevision } from "../backend/revision.ts";
 import type { TreeIndex } from "./tree-index.ts";
 
-/** What the rows of a store say about the key space as a whole. */
+/** The overall state of the key space, as loaded from a store. */
 export interface LoadedMvcc {
   /** The main revision of the last row, 0 if there is none. */
   readonly lastRevision: Revision;
-  /** -1 if absent, as the next. */
+  /** The compact revisions. Each is -1 if it is absent from the store. */
   readonly scheduledCompactRevision: Revision;
   readonly finishedCompactRevision: Revision;
-  /** Records that no saved index knows. */
+  /** The number of records that the saved index does not cover. */
   readonly unsavedRecords: number;
-  /** Up to where one knows them; 0: there is none. */
+  /** The revision of the saved index, or 0 if there is none. */
   readonly savedRevision: Revision;
 }
 
@@ -31,7 +31,7 @@ const COMPACTION_BATCH_SIZE = 1000;
 export class MvccLoader {
   readonly #index: TreeIndex;
   readonly #sizes: SizeAccounting;
-  /** Of the keys that have a value and a lease. */
+  /** The lease of each existing key that has one. */
   readonly leases = new LargeMap<LeaseId>();
   #lastRevision: Revision = 0;
   #greatestKey: ByteString = "";
@@ -46,12 +46,15 @@ export class MvccLoader {
     return this.#lastRevision;
   }
 
-  /** Rows that were taken, each a record. */
+  /** The number of rows loaded, with one record each. */
   get rows(): number {
     return this.#rows;
   }
 
-  /** A page of the saved index: before all rows, which begin after its revision. A later page may have newer versions of the same key. */
+  /**
+   * Loads a page of the saved index. All pages must be loaded before the rows, which start after the saved index's
+   * revision. A later page may hold newer versions of the same key.
+   */
   loadIndexPage(page: Uint8Array): void {
     for (const { key, lease, versions } of readIndexPage(page)) {
       for (const version of versions) this.#add(key, version);
@@ -59,7 +62,7 @@ export class MvccLoader {
     }
   }
 
-  /** The saved index does not know of the compactions that were finished after it. */
+  /** Applies a compaction that finished after the index was saved. */
   compact(revision: Revision): void {
     for (let from: ByteString | undefined = ""; from !== undefined;) {
       const dropped: KeyVersion[] = [];
@@ -68,12 +71,15 @@ export class MvccLoader {
     }
   }
 
-  /** Gives the index its smallest layout, so that it counts for no more than the index that wrote these rows. */
+  /**
+   * Packs the index into its smallest layout, so that its accounted size does not exceed that of the index that wrote
+   * these rows.
+   */
   pack(): Slices<void> {
     return this.#index.pack();
   }
 
-  /** The row key begins at `position` of `key`. */
+  /** Loads a row. The row key begins at `position` in `key`. */
   row(key: Uint8Array, position: number, record: Uint8Array): void {
     const revision = must(decodeRevision(key, position), "a row of bucket key has a revision as its key");
     const kv = decodeRecord(record);
@@ -92,7 +98,7 @@ export class MvccLoader {
   }
 
   #add(key: ByteString, version: KeyVersion): void {
-    // Pages have their keys in order.
+    // Index pages list their keys in order, so appending is the common case.
     if (key > this.#greatestKey) {
       this.#greatestKey = key;
       this.#index.append(key, version);

@@ -23,17 +23,23 @@ import { Doorkeeper } from "./doorkeeper.ts";
 import { ValueCache } from "./value-cache.ts";
 import { WriteTxn, type WriteTargets } from "./write-txn.ts";
 
-/** Keys that one slice of a keep set visits. */
+/** The number of keys visited per slice while building a keep set. */
 const SLICE_KEYS = 5000;
-/** Keys that one slice of a compaction visits, and rows that it names: each is deleted from memory in that turn. */
+/**
+ * The limit on keys visited and rows dropped per compaction slice. Those rows are deleted from memory in the same
+ * event-loop iteration.
+ */
 const COMPACTION_SLICE_KEYS = 1000;
 
-/** A compaction that is scheduled: reads below its revision fail already, index and rows are still to be cleaned. */
+/**
+ * A scheduled compaction. Reads below its revision already fail, but the index and the rows still have to be cleaned
+ * up.
+ */
 export interface CompactionJob {
   readonly revision: Revision;
-  /** -1 if none; what the compaction's own hash is computed with. */
+  /** The previous compact revision, or -1 if there is none. It is an input to this compaction's hash. */
   readonly previousRevision: Revision;
-  /** It was interrupted by a restart; its hash is not stored then. */
+  /** Whether the compaction was interrupted by a restart. If so, its hash is not stored. */
   readonly isResumed: boolean;
 }
 
@@ -43,12 +49,15 @@ export interface MvccOptions {
   readonly leases: KeyLeases;
   readonly compatibility: Compatibility;
   readonly cacheBytes: number;
-  /** The part of `cacheBytes` that the cache may use now. */
+  /** Returns the fraction of `cacheBytes` that the cache may currently use. */
   readonly cacheShare?: () => number;
   readonly stats?: MvccStats | undefined;
 }
 
-/** The key-value store with its history: the index in memory, the records in buffer, cache and store. */
+/**
+ * The multi-version key-value store. The index is in memory, and the records are in the write buffer, the cache and the
+ * store.
+ */
 export class Mvcc implements RangeView, RecordCache {
   readonly #buffer: WriteBuffer;
   readonly #sizes: SizeAccounting;
@@ -63,7 +72,7 @@ export class Mvcc implements RangeView, RecordCache {
   #compactRevision: Revision = -1;
   #cleanedRevision: Revision = -1;
   #jobs: readonly CompactionJob[] = [];
-  /** Of `sizes.rows`: those that the saved index knows were there before. */
+  /** The part of `sizes.addedRows` that the saved index covers. */
   #savedRows = 0;
   #savedRevision: Revision = 0;
 
@@ -89,27 +98,30 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#cleanedRevision;
   }
 
-  /** Keys that have a value now. */
+  /** The number of keys that currently exist. */
   get keyCount(): number {
     return this.index.aliveCount;
   }
 
-  /** Records that there are, and other rows, which are few. */
+  /** The approximate number of records. It includes the few rows of other buckets. */
   get records(): number {
     return this.#sizes.rows;
   }
 
-  /** Written since the index was saved in the store. */
+  /** The number of records written since the index was last saved to the store. */
   get unsavedRecords(): number {
     return this.#sizes.addedRows - this.#savedRows;
   }
 
-  /** Whether a compaction has gone beyond the saved index: a start can make no use of it then. */
+  /** Whether a compaction has passed the saved index's revision, which makes the saved index unusable at startup. */
   get isSavedIndexObsolete(): boolean {
     return this.#compactRevision > this.#savedRevision;
   }
 
-  /** The index was saved as it was at a revision, when so many records were unsaved. */
+  /**
+   * Records that the index was saved as of `revision`. `unsavedRecords` is the number of records that were unsaved at
+   * that point.
+   */
   onIndexSaved(revision: Revision, unsavedRecords: number): void {
     this.#savedRevision = revision;
     this.#savedRows += unsavedRecords;
@@ -119,12 +131,12 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#cache.bytes;
   }
 
-  /** For a fresh store, before the first write: takes the rows of bucket `key` in order. */
+  /** Returns a loader for the rows of the bucket `key`. Use it only on a new instance, before the first write. */
   loader(): MvccLoader {
     return new MvccLoader(this.index, this.#sizes);
   }
 
-  /** Takes over what the loader found; a compaction that was interrupted becomes a job. */
+  /** Adopts the loaded state, and queues a job for any interrupted compaction. */
   restore(loaded: LoadedMvcc): void {
     const { scheduledCompactRevision: scheduled, finishedCompactRevision: finished } = loaded;
     this.#currentRevision = Math.max(1, loaded.lastRevision, scheduled, finished);
@@ -137,7 +149,7 @@ export class Mvcc implements RangeView, RecordCache {
     }
   }
 
-  /** The record's bytes if memory holds them; otherwise read the store at `rowKey(revision)`. */
+  /** Returns a record if it is in memory. Otherwise the caller must read the store at `rowKey(revision)`. */
   record(revision: RevisionKey): Uint8Array | undefined {
     const { main, sub } = revision;
     return this.#buffer.getRevision(main, sub) ?? this.#cache.get(main, sub);
@@ -156,19 +168,22 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#doorkeeper.admits(first);
   }
 
-  /** What was read from the store goes into the cache. */
+  /** Caches a record that was read from the store. */
   cacheFetched(revision: RevisionKey, record: Uint8Array): void {
     this.#cache.setFetched(revision.main, revision.sub, record);
   }
 
-  /** The value that a key had at a revision; for an event's prev_kv ask for mod_revision − 1. Undefined if none or compacted. */
+  /**
+   * Returns a key's version at a revision, or undefined if the key did not exist or the revision is compacted. For an
+   * event's prev_kv, pass mod_revision - 1.
+   */
   revisionAt(key: Uint8Array, revision: Revision): KeyVersion | undefined {
     if (revision < this.#compactRevision) return undefined;
     const version = this.index.get(byteString(key))?.at(revision);
     return version?.isTombstone ? undefined : version;
   }
 
-  /** What is read now, however long reading it takes. */
+  /** Returns a view that stays at the current revision, however long the read takes. */
   currentView(): RangeView {
     const { index, currentRevision, compactRevision } = this;
     const getCleanedRevision = (): Revision => this.#cleanedRevision;
@@ -186,14 +201,14 @@ export class Mvcc implements RangeView, RecordCache {
     };
   }
 
-  /** Starts a transaction; only one at a time. */
+  /** Starts a write transaction. Only one may be open at a time. */
   beginWrite(): WriteTxn {
     return new WriteTxn(this.#targets, this);
   }
 
   /**
-   * Writes what a transaction has worked out, many changes in slices. Nobody sees any of them before the last, which makes
-   * its revision the current one.
+   * Writes a transaction's staged changes. For a large transaction, returns slices that the caller must run. No change
+   * is visible until the last slice makes the transaction's revision the current one.
    */
   commit(txn: WriteTxn): Slices<void> | undefined {
     const slices = txn.write();
@@ -216,14 +231,14 @@ export class Mvcc implements RangeView, RecordCache {
     this.#stats.ranges++;
   }
 
-  /** A transaction of so many operations has been done; etcd counts those of more than one. */
+  /** Counts a completed transaction. As in etcd, only transactions with more than one operation count. */
   countTxn(operations: number): void {
     if (operations > 1) this.#stats.txns++;
   }
 
   /**
-   * Makes everything below the revision unreadable. Throws compacted or future-revision. A store that was never
-   * compacted accepts 0, as etcd does.
+   * Makes all revisions below `revision` unreadable. Throws a "compacted" or "future-revision" error. A store that was
+   * never compacted accepts 0, as in etcd.
    */
   scheduleCompaction(revision: Revision): CompactionJob {
     if (revision <= this.#compactRevision) throw new DomainError("compacted");
@@ -235,14 +250,14 @@ export class Mvcc implements RangeView, RecordCache {
     return job;
   }
 
-  /** Compactions scheduled and not yet finished, oldest first; they must be done in this order. */
+  /** The unfinished compactions, oldest first. They must run in this order. */
   get compactionJobs(): readonly CompactionJob[] {
     return this.#jobs;
   }
 
   /**
-   * Cleans the index; each slice names rows to delete: give them to `deleteRows` once no pin needs them. To be
-   * started after the compaction's hash, which needs the rows.
+   * Compacts the index in slices. Each slice yields rows to pass to `deleteRows` once no pin needs them. Start it only
+   * after computing the compaction's hash, which needs those rows.
    */
   *compactionSlices(job: CompactionJob): Generator<readonly KeyVersion[], void> {
     assert(job === this.#jobs[0], "compactions are done in their order");
@@ -255,7 +270,7 @@ export class Mvcc implements RangeView, RecordCache {
     }
   }
 
-  /** Rows that a compaction has dropped go from buffer and store. */
+  /** Deletes the rows that a compaction has dropped from the write buffer and the store. */
   deleteRows(rows: readonly KeyVersion[]): void {
     for (const row of rows) {
       this.#buffer.deleteRevision(row.main, row.sub, rowKey(row));
@@ -263,7 +278,7 @@ export class Mvcc implements RangeView, RecordCache {
     }
   }
 
-  /** After all slices have been deleted. */
+  /** Marks a compaction as finished. Call it after the rows of all its slices have been deleted. */
   finishCompaction(job: CompactionJob): void {
     assert(job === this.#jobs[0], "compactions are done in their order");
     this.#setJobs(this.#jobs.slice(1));
@@ -275,14 +290,20 @@ export class Mvcc implements RangeView, RecordCache {
     this.#sizes.setCompacting(jobs.length > 0);
   }
 
-  /** What to hash with for a requested revision, 0 for now. Throws compacted or future-revision. */
+  /**
+   * Returns the HashPoint for a requested revision, where 0 means the current one. Throws a "compacted" or
+   * "future-revision" error.
+   */
   hashPoint(revision: Revision): HashPoint {
     if (revision > 0 && revision < this.#compactRevision) throw new DomainError("compacted");
     if (revision > this.#currentRevision) throw new DomainError("future-revision");
     return { revision: revision <= 0 ? this.#currentRevision : revision, compactRevision: this.#compactRevision };
   }
 
-  /** Per key the newest version at the revision, in slices. Throws compacted if a compaction overtakes it. */
+  /**
+   * Collects the version of each key that exists at the revision, in slices. Throws a "compacted" error if a compaction
+   * passes the revision in the meantime.
+   */
   *buildKeepSet({ revision, compactRevision }: HashPoint): Slices<KeepSet> {
     const keep = new KeepSet(compactRevision);
     const allKeys = { from: "", to: undefined, isSingle: false };
@@ -300,7 +321,7 @@ export class Mvcc implements RangeView, RecordCache {
 
   /** The hash of the compaction at exactly this revision, if it is among the last 10. */
   cachedHash(revision: Revision): HashKvResult | undefined {
-    // 0 asks for the hash of now, never for that of a compaction at 0.
+    // Revision 0 means the current revision, never a compaction at 0.
     return revision > 0 ? this.#hashes.get(revision) : undefined;
   }
 

@@ -6,10 +6,12 @@ import { FIXED_PAST_BYTES } from "./past-versions.ts";
 
 /** How many blocks one slice visits. */
 const SLICE_BLOCKS = 64;
-/** The planner keeps its figures for this many keys. It is a power of two, and more than a block holds. */
+/**
+ * The number of recent keys that the planner keeps state for. It must be a power of two and exceed a block's capacity.
+ */
 const WINDOW = 2 * BLOCK_KEYS;
 const MASK = WINDOW - 1;
-/** What the fixed memory of a block counts as, by its number of keys less one: without history, and with it. */
+/** A block's accounted fixed memory, indexed by its number of keys minus one, without and with history. */
 const COSTS_WITHOUT_HISTORY = fixedCosts(FIXED_BLOCK_BYTES);
 const COSTS_WITH_HISTORY = fixedCosts(FIXED_BLOCK_BYTES + FIXED_PAST_BYTES);
 
@@ -18,9 +20,9 @@ function fixedCosts(bytes: number): Float64Array {
 }
 
 /**
- * Moves the keys of a chain of blocks into the chain that counts for the least memory, and returns the new blocks in order.
- * Every index with the same keys and versions is also such a chain, so none is smaller, whatever order its keys came in.
- * Each old block is released as soon as its keys have moved.
+ * Repacks a chain of blocks into the chain with the least accounted memory, and returns the new blocks in order. Any
+ * index with the same keys and versions is one of the candidate chains, so none is smaller, regardless of insertion
+ * order. Each old block is released as soon as its keys have moved.
  */
 export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBlock[]> {
   const packed: KeyBlock[] = [];
@@ -46,7 +48,7 @@ export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBloc
   return packed;
 }
 
-/** The number of keys in each block of the cheapest chain. */
+/** Returns the number of keys in each block of the cheapest chain. */
 function* cheapestSizes(first: KeyBlock): Slices<number[]> {
   let keys = 0;
   for (let block: KeyBlock | undefined = first; block; block = block.next) keys += block.count;
@@ -64,8 +66,8 @@ function* cheapestSizes(first: KeyBlock): Slices<number[]> {
 }
 
 /**
- * Finds the cheapest way to cut a sequence of keys into blocks, by dynamic programming. The costs leave out what every
- * chain pays alike: the full length of each key, and its history at 32 bits.
+ * Finds the cheapest partition of a key sequence into blocks, by dynamic programming. The costs omit the parts that are
+ * equal for all partitions: the full length of each key, and its history in 32-bit form.
  */
 class Planner {
   /** For each key: the size of the last block of the cheapest chain that ends with it. */
@@ -74,7 +76,7 @@ class Planner {
   readonly #startCosts = new Float64Array(WINDOW);
   /** For each recent key: how many bytes it shares with the key before. */
   readonly #shared = new Float64Array(WINDOW);
-  /** For each recent key: the history of all keys before it. */
+  /** For each recent key: the total size of the histories of all earlier keys. */
   readonly #pastBytesBefore = new Float64Array(WINDOW);
   #keys = 0;
   #cost = 0;
@@ -102,7 +104,7 @@ class Planner {
       let cost = (startCosts[windowIndex] as number) - (last - start) * prefixLength;
       const blockPastBytes = allPastBytes - (pastBytesBefore[windowIndex] as number);
       cost += (blockPastBytes > 0 ? COSTS_WITH_HISTORY : COSTS_WITHOUT_HISTORY)[last - start] as number;
-      // One wide number doubles the history of the whole block.
+      // A single number above 32 bits doubles the size of the whole block's history.
       if (lastWide >= start) cost += blockPastBytes;
       if (cost < minCost) {
         minCost = cost;

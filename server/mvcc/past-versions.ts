@@ -4,31 +4,38 @@ import { BLOCK_KEYS } from "./column-page.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { keyVersion } from "./key-version.ts";
 
-/** Numbers of a version: main, mark, createRevision, version, rowBytes. */
+/** The numbers per version: main revision, packed sub revision, createRevision, version and rowBytes. */
 const STRIDE = 5;
-/** Versions that there is room for at first. */
+/** The initial capacity, in versions. */
 const MIN_CAPACITY = 4;
-/** The regions, and what V8 and the allocator hold for this object and its two arrays. */
+/** The fixed memory: the region table, plus the V8 and allocator overhead for this object and its two arrays. */
 export const FIXED_PAST_BYTES = 8 * BLOCK_KEYS + 640;
 
 /**
- * The versions of a block's keys before their newest ones, oldest first, in one array: each key has a region whose
- * room is a power of two; one that is full moves to the end. Regions that were left go when the array grows.
+ * Stores all but the newest version of each key in a block, oldest first, in one array. Each key has a region whose
+ * capacity is a power of two. A full region is moved to the end of the array. The abandoned regions can be reclaimed
+ * when the array grows.
  */
 export class PastVersions {
-  /** Of each slot: the version in the array that its region starts with; then how many it holds. */
+  /** The start of each slot's region, in versions, followed by the number of versions in each. */
   readonly #regions = new Uint32Array(2 * BLOCK_KEYS);
-  /** 32 bits wide until a number needs more. That halves the memory of the history, and of deleting keys. */
+  /**
+   * A Uint32Array until a number needs more than 32 bits. This halves the memory needed for history, including that of
+   * deleted keys.
+   */
   #numbers: Uint32Array | Float64Array;
   #used = 0;
-  /** Of what is used, the room of regions that their keys have left. */
+  /** The part of `#used` that abandoned regions occupy. */
   #abandoned = 0;
 
   constructor(capacity: number = MIN_CAPACITY, isWide = false) {
     this.#numbers = allocateNumbers(capacity, isWide);
   }
 
-  /** The histories of keys from several blocks, with no spare room. The key in `slots[i]` of `sources[i]` gets slot `i`. */
+  /**
+   * Combines the histories of keys from several blocks, without spare capacity. The key in `slots[i]` of `sources[i]`
+   * gets slot `i`.
+   */
   static packed(sources: readonly (PastVersions | undefined)[], slots: Uint8Array): PastVersions | undefined {
     const capacity = sources.reduce(
       (sum, source, i) => sum + regionCapacity(source?.count(slots[i] as number) ?? 0),
@@ -49,7 +56,7 @@ export class PastVersions {
     return this.#regions[BLOCK_KEYS + slot] as number;
   }
 
-  /** The least memory for a key's versions, if no number in the block needs more than 32 bits. */
+  /** Returns the minimum memory for a key's versions, assuming that all numbers in the block fit in 32 bits. */
   narrowBytes(slot: number): number {
     return regionCapacity(this.count(slot)) * STRIDE * Uint32Array.BYTES_PER_ELEMENT;
   }
@@ -83,7 +90,7 @@ export class PastVersions {
     this.#regions[BLOCK_KEYS + slot] = count + 1;
   }
 
-  /** How many versions of the key are not above the revision: the last of them is the one that it shows. */
+  /** Counts a key's versions at or below the revision. The last of them is the newest past version at that revision. */
   countUpTo(slot: number, revision: Revision): number {
     let low = 0;
     let high = this.count(slot);
@@ -115,14 +122,17 @@ export class PastVersions {
     );
   }
 
-  /** Forgets the oldest versions of a key. */
+  /** Drops the oldest versions of a key. */
   dropOldest(slot: number, dropped: number): void {
     const count = this.count(slot);
     this.#numbers.copyWithin(this.#offset(slot, 0), this.#offset(slot, dropped), this.#offset(slot, count));
     this.#regions[BLOCK_KEYS + slot] = count - dropped;
   }
 
-  /** What a block has whose slots hold the keys of these slots; undefined if none of them has a past. */
+  /**
+   * Returns a copy in which slot `i` holds the history of `slots[i]`, or undefined if none of those slots has past
+   * versions.
+   */
   copySlots(slots: ArrayLike<number>): PastVersions | undefined {
     let capacity = 0;
     for (let i = 0; i < slots.length; i++) capacity += regionCapacity(this.count(slots[i] as number));
@@ -132,7 +142,9 @@ export class PastVersions {
     return copy;
   }
 
-  /** Itself, or a smaller copy if most of its memory is no longer needed; undefined if all of it. */
+  /**
+   * Returns a smaller copy if most of the memory is unused, undefined if no versions remain, and otherwise this object.
+   */
   trimmed(): PastVersions | undefined {
     let capacity = 0;
     for (let slot = 0; slot < BLOCK_KEYS; slot++) capacity += regionCapacity(this.count(slot));
@@ -140,7 +152,7 @@ export class PastVersions {
     return capacity * STRIDE * 2 < this.#numbers.length && capacity >= MIN_CAPACITY ? this.copySlots(ALL_SLOTS) : this;
   }
 
-  /** Frees the arrays. Nothing can be read any more. */
+  /** Frees the arrays. The object must not be used afterwards. */
   discard(): void {
     freeNow(this.#regions);
     freeNow(this.#numbers);
@@ -160,7 +172,7 @@ export class PastVersions {
     this.#used += regionCapacity(count);
   }
 
-  /** Gives a key whose region is full twice the room. */
+  /** Moves a key's full region to the end of the array and doubles its capacity. */
   #growRegion(slot: number): void {
     const count = this.count(slot);
     const regionSize = regionCapacity(count + 1);
@@ -172,10 +184,13 @@ export class PastVersions {
     this.#abandoned += regionCapacity(count);
   }
 
-  /** Moves all to a new array that has `room` to spare, and some more; regions that were left may go by the way. */
+  /**
+   * Moves all versions to a new array with more than `extraCapacity` to spare. Reclaims abandoned regions if they make
+   * up at least a quarter of the used space.
+   */
   #grow(extraCapacity: number): void {
     const needed = this.#used + extraCapacity;
-    // Deleting a range adds exactly one version for each key, so the size stops there once.
+    // Deleting a range adds exactly one version per key, so one growth step stops at exactly BLOCK_KEYS.
     const size = needed <= BLOCK_KEYS ? Math.min(2 * needed, BLOCK_KEYS) : needed + Math.max(needed >> 2, BLOCK_KEYS);
     if (this.#abandoned * 4 < this.#used) {
       const numbers = allocateNumbers(size, this.#isWide);
@@ -198,7 +213,7 @@ export class PastVersions {
 
 const ALL_SLOTS = Array.from({ length: BLOCK_KEYS }, (_, slot) => slot);
 
-/** The smallest power of two that holds so many; 0 for none. */
+/** Returns the smallest power of two that is at least `count`, or 0 if `count` is 0. */
 function regionCapacity(count: number): number {
   return count < 2 ? count : 2 ** (32 - Math.clz32(count - 1));
 }

@@ -7,12 +7,13 @@ import { RangeWireResponse } from "./range-wire-response.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
-/** Leaves room for header and counters below what would have to be claimed. */
+/** Keeps the response, including its header and counters, below the size that requires a memory reservation. */
 const MAX_RECORD_BYTES = SMALL_RESPONSE_BYTES - 128;
 
 /**
- * The commonest read, the small value that one key has now, from memory, without the ten generators that a range of any size passes through: they make
- * half of such a call's garbage. Undefined: this is no such read, and `readRange` answers it.
+ * Serves the most common read, the current value of one key, if it is small and in memory. It bypasses the ten
+ * generators of the general range path, which produce half of such a call's garbage. Returns undefined for any other
+ * read, which `readRange` must serve.
  */
 export function readPoint(view: RangeView & RecordCache, request: RangeRequest): RangeWireResponse | undefined {
   const { key, rangeEnd, revision, keysOnly, countOnly } = request;

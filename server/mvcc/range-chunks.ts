@@ -8,27 +8,33 @@ import { buildRangeResponse, type RangeWireResponse } from "./range-wire-respons
 import { recordSorter, rangeLimit, readRevision, sortVersions, recordStripper, type RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
-/** Bytes of records in one piece, unless one alone has more: many clients take no message above 4 MiB. */
+/**
+ * The maximum size of the records in one chunk, unless a single record is larger. Many clients reject messages above 4
+ * MiB.
+ */
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * A range in pieces, all at one revision, in the order of the keys. Only the versions of one slice of the index are held at a time. The
- * last piece says what is known in the end: header, `more` and `count`. Whoever reads them holds a pin from the first to the last.
- * A sort target counts only where all is in one piece, which etcd's own suite expects. etcd sorts each piece by it, and loses keys by that.
+ * Reads a range in chunks, in key order and at a single revision. It holds the versions of only one slice of the index
+ * at a time. Only the last chunk carries the header, `more` and `count`. The caller must hold a pin from the first
+ * chunk to the last.
+ *
+ * A sort target applies only if the whole range fits in one chunk, as etcd's own test suite expects. etcd sorts each
+ * chunk by the target, and loses keys as a result.
  */
 export class RangeChunks {
   readonly #view: RangeView;
   readonly #cache: RecordCache;
   readonly #request: RangeRequest;
   readonly #startRevision: Revision;
-  /** What is planned and has not gone out is in `versions`. */
+  /** Its `versions` are those that have been found but not yet assigned to a chunk. */
   readonly #collector: VersionCollector;
   readonly #allowance = newCacheAllowance();
   #remainingRange: KeyRange | undefined;
   #sentCount = 0;
   #isDone = false;
 
-  /** Throws compacted or future-revision. */
+  /** Throws a "compacted" or "future-revision" error. */
   constructor(view: RangeView, cache: RecordCache, request: RangeRequest) {
     view.countRange();
     this.#view = view;
@@ -44,10 +50,10 @@ export class RangeChunks {
     return this.#isDone;
   }
 
-  /** Cuts off the next piece; there is at least one. It may be read while later ones are cut off. */
+  /** Plans the next chunk. There is always at least one. A chunk may be read while later ones are being planned. */
   *next(): Fetching<{ readonly read: Fetching<RangeWireResponse> }> {
     const collector = this.#collector;
-    // What is behind the limit is counted before the last piece, and something has to be left for that.
+    // Keys beyond the limit must be counted before the last chunk, and some versions must remain for that chunk.
     while (
       this.#remainingRange &&
       (collector.isComplete || collector.versions.length < 2 || recordBytes(collector.versions) <= CHUNK_BYTES)
@@ -74,7 +80,7 @@ export class RangeChunks {
     return { read: buildRangeResponse(this.#cache, { neededVersions, frame }, this.#allowance) };
   }
 
-  /** Takes what goes into one piece. */
+  /** Removes and returns the versions for one chunk. */
   #takeChunk(): readonly KeyVersion[] {
     const { versions } = this.#collector;
     let length = 0;

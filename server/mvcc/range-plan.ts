@@ -16,43 +16,49 @@ import type { KeyVersion } from "./key-version.ts";
 import { recordValue, withoutValue, withoutValueAndLease } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
 
-/** What a range reads from, as it is now: a plan in slices looks again after each pause. */
+/** A live view of the store for range reads. A plan that runs in slices checks it again after each pause. */
 export interface RangeView {
   readonly compatibility: Compatibility;
   readonly index: HistoryIndex;
   readonly currentRevision: Revision;
   readonly compactRevision: Revision;
-  /** How far compactions have come with the index: a read at an older revision cannot go on. */
+  /**
+   * The revision up to which compaction has started removing versions from the index. A read at an older revision
+   * cannot continue.
+   */
   readonly cleanedRevision: Revision;
-  /** A range is read from it. */
+  /** Counts a range read. */
   countRange(): void;
 }
 
-/** All of a range's answer but the records: whoever has these needs not decode them to send them. */
+/** The parts of a range response other than its records. With these, the records can be sent without being decoded. */
 export interface RangeFrame {
-  /** Undefined in a piece that others follow. */
+  /** Undefined in all chunks of a streamed range but the last. */
   readonly header: ResponseHeader | undefined;
   readonly count: number;
-  /** Takes from a record what was not asked for; undefined: nothing. */
+  /** Removes the fields that were not requested from a record. Undefined if records are sent unchanged. */
   readonly strip: ((record: Uint8Array) => Uint8Array) | undefined;
-  /** Whether there are more keys than the limit lets through. */
+  /** Whether more keys match than the limit allows. */
   readonly more: boolean;
-  /** Puts the records of `needs` in their order and leaves out those beyond the limit; undefined if they are so already. */
+  /**
+   * Sorts the records of `neededVersions` and drops those beyond the limit. Undefined if they are already sorted and
+   * limited.
+   */
   readonly arrange: ((records: readonly Uint8Array[]) => Slices<readonly Uint8Array[]>) | undefined;
 }
 
-/** A range as it will be answered: a frame, and the records that go into it. */
+/** The plan for a range response: the versions whose records must be fetched, and the frame around them. */
 export interface RangePlan {
   readonly neededVersions: readonly KeyVersion[];
   readonly frame: RangeFrame;
 }
 
-/** The memory that a version takes in a plan. */
+/** The memory per version in a plan. */
 const VERSION_BYTES = 100;
 
 /**
- * Plans a range, with a pause after every some thousand keys; what is written meanwhile is not seen. Throws compacted or
- * future-revision. A pin held from the first pause on keeps compactions from overtaking it.
+ * Plans a range, pausing every few thousand keys. Writes during the pauses are not visible to it. Throws a "compacted"
+ * or "future-revision" error. A pin held from the first pause on prevents compactions from passing the read's revision.
  */
 export function* planRange(view: RangeView, request: RangeRequest): Fetching<RangePlan> {
   view.countRange();
@@ -71,7 +77,9 @@ export function* planRange(view: RangeView, request: RangeRequest): Fetching<Ran
   return yield* finishPlan(collector, request, currentRevision, recordStripper(view, request));
 }
 
-/** The revision that a read means, if it can be read. */
+/**
+ * Resolves the revision of a read, where 0 or less means the current one. Throws if it is compacted or in the future.
+ */
 export function readRevision(view: RangeView, requestedRevision: Revision): Revision {
   if (requestedRevision > view.currentRevision) throw new DomainError("future-revision");
   const revision = requestedRevision <= 0 ? view.currentRevision : requestedRevision;
@@ -79,28 +87,28 @@ export function readRevision(view: RangeView, requestedRevision: Revision): Revi
   return revision;
 }
 
-/** What a keys-only range does to its records. */
+/** Returns the function that strips the records of a keys-only range, or undefined for other ranges. */
 export function recordStripper(view: RangeView, { keysOnly, sortTarget }: RangeRequest): RangeFrame["strip"] {
   if (!keysOnly) return undefined;
   return view.compatibility.keysOnlyHasLease || sortTarget === SortTarget.VALUE ? withoutValue : withoutValueAndLease;
 }
 
-/** What a range that is sorted by value does to its records. */
+/** Returns the function that sorts and limits the records of a range sorted by value, or undefined for other ranges. */
 export function recordSorter(request: RangeRequest): RangeFrame["arrange"] {
   return request.sortTarget === SortTarget.VALUE
     ? (records) => sortByValue(records, request, rangeLimit(request))
     : undefined;
 }
 
-/** How many keys may go out. */
+/** Returns the maximum number of keys in the response. */
 export function rangeLimit({ limit }: RangeRequest): number {
   return limit > 0n ? Number(limit) : Infinity;
 }
 
-/** How many versions the answer can need. */
+/** Returns the maximum number of versions to collect for the response. */
 function maxVersionsNeeded(request: RangeRequest): number {
   if (request.countOnly) return 0;
-  // One more than the limit tells whether there is more. With a sort order or a filter all are looked at.
+  // One version beyond the limit shows whether there are more. A sort order or a filter requires examining all of them.
   return request.sortOrder !== SortOrder.NONE || hasRevisionBounds(request) ? Infinity : rangeLimit(request) + 1;
 }
 
@@ -114,7 +122,7 @@ function* finishPlan(
   const sortedVersions = yield* sortVersions(versions, request);
   const more = sortedVersions.length > limit;
   const isByValue = request.sortTarget === SortTarget.VALUE;
-  // Only their values tell which of them are beyond the limit.
+  // When sorting by value, all records must be fetched to determine which are beyond the limit.
   const neededVersions = more && !isByValue ? sortedVersions.slice(0, limit) : sortedVersions;
   const frame: RangeFrame = {
     header: revisionHeader(currentRevision),
@@ -132,8 +140,9 @@ function revisionFilter(request: RangeRequest): ((version: KeyVersion) => boolea
 }
 
 /**
- * Leaves out what can no longer come within the limit, once that is most of it: the newest key of a million is found without holding them
- * all. One more than the limit stays, to tell that there is more, and equals stay in the order of their keys.
+ * Drops the versions that cannot be within the limit, once they are at least half of those collected. This finds the
+ * newest of a million keys without holding them all. One version beyond the limit is kept to show that there are more.
+ * Ties stay in key order.
  */
 function* pruneToLimit(versions: KeyVersion[], request: RangeRequest): Slices<KeyVersion[]> {
   const keepCount = rangeLimit(request) + 1;
@@ -143,8 +152,8 @@ function* pruneToLimit(versions: KeyVersion[], request: RangeRequest): Slices<Ke
 }
 
 /**
- * In the order that a request asks for, as far as that needs no values. The index gives keys in ascending order; by any other target
- * than the key NONE means ascending, too.
+ * Sorts versions as requested, unless the sort target is the value. The index returns keys in ascending order. For
+ * other targets, sort order NONE also means ascending.
  */
 export function* sortVersions(versions: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
   const isDescending = request.sortOrder === SortOrder.DESCEND;
@@ -161,7 +170,7 @@ export function* sortVersions(versions: readonly KeyVersion[], request: RangeReq
       return yield* sortBy((version) => version.main);
     case SortTarget.VALUE:
     default:
-      // Sorted when the values are there. The service refuses other targets.
+      // Values are sorted after they are fetched. The service rejects other targets.
       return versions;
   }
 }

@@ -6,12 +6,13 @@ import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { SLICE_BYTES, writeRecords } from "./wire-response.ts";
 
-/** More than a response's header takes, and more than its counters take. */
+/** Enough space for a response's header, or for its counters. */
 const MARGIN_BYTES = 64;
 
 /**
- * The records of a large answer as its fields on the wire, in one borrowed buffer. Each is copied in as it is fetched, and is garbage at once.
- * Records that waited for the last one would reach the old generation, and a member that serves lists would do little else than collect it.
+ * Holds the records of a large response as encoded fields in one pooled buffer. Each record is copied in as it is
+ * fetched, and can be collected immediately. Records that were kept until the last one arrived would reach V8's old
+ * generation, and a member that serves lists would spend most of its time on garbage collection.
  */
 export class RangeResponseBuffer {
   readonly length: number;
@@ -20,7 +21,7 @@ export class RangeResponseBuffer {
   readonly #margin: number;
   #writer: WireWriter | undefined;
 
-  /** With room for the records of these versions, each in a field with this tag. */
+  /** Allocates space for the records of these versions, each as a field with the given tag. */
   constructor(tag: number, versions: readonly KeyVersion[]) {
     this.#tag = tag;
     this.length = versions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0);
@@ -29,12 +30,15 @@ export class RangeResponseBuffer {
     this.#writer.raw(new Uint8Array(this.#margin));
   }
 
-  /** Whether `framed` can be used. Smaller sheets are copied instead. */
+  /** Whether `frameInPlace` can be used. Smaller buffers are copied instead. */
   get canBeFramed(): boolean {
     return this.#margin > 0;
   }
 
-  /** The records between these other fields, in the sheet's own memory: the largest responses need no second copy. */
+  /**
+   * Writes the other fields into the margins and returns the complete message, so that the largest responses need no
+   * second copy.
+   */
   frameInPlace(before: Uint8Array, after: Uint8Array): Uint8Array {
     assert(Math.max(before.length, after.length) <= this.#margin, "the other fields fit into the margins");
     const [start, end] = [this.#margin - before.length, this.#margin + this.#recordBytes().length];
@@ -48,7 +52,7 @@ export class RangeResponseBuffer {
     return writeRecords(this.#requireWriter(), this.#tag, records);
   }
 
-  /** Copies of the records. */
+  /** Returns copies of the records. */
   records(): Uint8Array[] {
     const reader = new WireReader(new Uint8Array(this.#recordBytes()));
     const records: Uint8Array[] = [];
@@ -66,13 +70,16 @@ export class RangeResponseBuffer {
     }
   }
 
-  /** Its buffer goes to the next answer. Nothing can be read any more. */
+  /** Returns the buffer to the pool. This object must not be read afterwards. */
   release(): void {
     releaseBuffer(this.#requireWriter().buffer);
     this.#writer = undefined;
   }
 
-  /** A borrowed buffer holds what others were told, so no byte of it may be left as it was. */
+  /**
+   * Returns the encoded records, and asserts that they fill their space. A pooled buffer holds data from other
+   * responses, so every byte must be overwritten.
+   */
   #recordBytes(): Uint8Array {
     const { buffer, position } = this.#requireWriter();
     assert(position === this.#margin + this.length, "records are as long as the index says");

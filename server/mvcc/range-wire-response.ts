@@ -21,18 +21,24 @@ import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../p
 import { headerFieldSize, writeHeaderField } from "../proto/header-codec.ts";
 import { varintSize, WireWriter } from "../proto/wire.ts";
 
-/** Records that lose their value between two pauses. */
+/** The number of records whose values are stripped between two pauses. */
 const SLICE_RECORDS = 2000;
-/** Fewer records are garbage before they grow old. */
+/**
+ * With fewer records, a response buffer is unnecessary, because they are collected before they reach the old
+ * generation.
+ */
 const MIN_BUFFERED_RECORDS = 256;
-/** From so many on, an object for each would lengthen the pauses of the collector, also where memory holds them all. */
+/**
+ * From this many records on, a response buffer is used even if all are cached. An object per record would lengthen
+ * garbage collection pauses.
+ */
 const ALWAYS_BUFFERED_RECORDS = 8192;
-/** A keys-only range claims memory in steps of this size. */
+/** A keys-only range reserves memory in steps of this size. */
 const KEYS_RESERVATION_BYTES = 1024 * 1024;
 const SAMPLED_RECORDS = 8;
 const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
-/** The answer to a range. Its records are decoded only for those who look into `kvs`. */
+/** The response to a range request. Its records are decoded only if `kvs` is accessed. */
 export class RangeWireResponse extends WireResponse implements RangeResponse {
   readonly $typeName = "etcdserverpb.RangeResponse";
   header?: ResponseHeader;
@@ -40,11 +46,11 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
   readonly count: bigint;
   readonly #frame: RangeFrame;
   #records: readonly Uint8Array[];
-  /** In the place of records. */
+  /** Holds the records of a large response, instead of `#records`. */
   readonly #responseBuffer: RangeResponseBuffer | undefined;
   #kvs: KeyValue[] | undefined;
 
-  /** The records in their order, none of them beyond the limit. */
+  /** `records` must already be sorted and truncated to the limit. */
   constructor(frame: RangeFrame, records: readonly Uint8Array[] | RangeResponseBuffer) {
     super();
     this.#frame = frame;
@@ -83,7 +89,7 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
     return this.#responseBuffer.frameInPlace(writer.buffer.subarray(0, headerEnd), writer.buffer.subarray(headerEnd));
   }
 
-  /** One record needs no pauses, and so no generators (`point-read`). */
+  /** Encodes at most one record without generators, because it needs no pauses (see `readPoint`). */
   protected override encodeAtOnce(): Uint8Array {
     if (this.#records.length > 1 || this.#responseBuffer || this.#frame.strip) return super.encodeAtOnce();
     const writer = new WireWriter(borrowBuffer(this.#size()));
@@ -113,7 +119,7 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
   }
 }
 
-/** Fetches what a range has named, and puts it in order. */
+/** Fetches the records of a range plan, sorts them if necessary, and builds the response. */
 export function* buildRangeResponse(
   cache: RecordCache,
   { neededVersions, frame }: RangePlan,
@@ -156,7 +162,10 @@ function* fetchKeysOnly(
   return strippedRecords;
 }
 
-/** Whether much has to be fetched is judged by a sample, from the last record on, which is the last to be cached. What memory holds already need not be copied twice. */
+/**
+ * Decides whether to collect the records in a response buffer. Cached records need no extra copy, so a sample estimates
+ * whether many must be fetched. Sampling starts at the last record, which is the last to be cached.
+ */
 function shouldUseResponseBuffer(cache: RecordCache, versions: RangePlan["neededVersions"]): boolean {
   if (versions.length < MIN_BUFFERED_RECORDS) return false;
   if (versions.length >= ALWAYS_BUFFERED_RECORDS) return true;
@@ -165,7 +174,7 @@ function shouldUseResponseBuffer(cache: RecordCache, versions: RangePlan["needed
   return false;
 }
 
-/** Plans a range and answers it. */
+/** Plans a range and builds its response. */
 export function* readRange(view: RangeView, cache: RecordCache, request: RangeRequest): Fetching<RangeWireResponse> {
   return yield* buildRangeResponse(cache, yield* planRange(view, request));
 }

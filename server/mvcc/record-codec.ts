@@ -3,7 +3,7 @@ import { Slab } from "../base/slab.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { bytesFieldSize, numberFieldSize, varintSize, WireReader, WireWriter } from "../proto/wire.ts";
 
-/** What a record says about its key besides key and value. */
+/** The fields of a record other than its key and value. */
 export interface RecordVersion {
   readonly createRevision: Revision;
   readonly modRevision: Revision;
@@ -15,12 +15,15 @@ const TAG = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, le
 const LAST_FIELD = 6;
 const EMPTY = new Uint8Array();
 const recordSlab = new Slab();
-/** Not among the records: one of those in the cache would keep thousands of them, which nobody counts. */
+/**
+ * Tombstones have their own slab. Otherwise, one cached record could keep thousands of them in memory without being
+ * accounted for.
+ */
 const tombstoneSlab = new Slab();
 
 /**
- * A record's bytes: mvccpb.KeyValue exactly as Go writes it, zeros left out. HashKV depends on every byte.
- * The array is a part of a slab: many are made, and they live about equally long.
+ * Encodes a record as an mvccpb.KeyValue exactly as Go does, omitting zero values, because HashKV depends on every
+ * byte. The array comes from a slab, because records are numerous and have similar lifetimes.
  */
 export function encodeRecord(key: Uint8Array, value: Uint8Array, metadata: RecordVersion): Uint8Array {
   const { createRevision, modRevision, version, lease } = metadata;
@@ -41,14 +44,17 @@ export function encodeRecord(key: Uint8Array, value: Uint8Array, metadata: Recor
   return writer.buffer;
 }
 
-/** A deletion's record: the key alone. */
+/** Encodes the record of a deletion, which holds only the key. */
 export function encodeTombstone(key: Uint8Array): Uint8Array {
   const writer = new WireWriter(tombstoneSlab.take(bytesFieldSize(key)));
   writer.bytesField(TAG.key, key);
   return writer.buffer;
 }
 
-/** The record as a fresh message. Key and value are views on the record. An empty record is an empty message. */
+/**
+ * Decodes a record into a new message. Its key and value are views of the record. An empty record yields an empty
+ * message.
+ */
 export function decodeRecord(record: Uint8Array): KeyValue {
   const kv: KeyValue = {
     $typeName: "mvccpb.KeyValue",
@@ -64,7 +70,7 @@ export function decodeRecord(record: Uint8Array): KeyValue {
   return kv;
 }
 
-/** The value in a record, a view on it. */
+/** Returns a view of the record's value. */
 export function recordValue(record: Uint8Array): Uint8Array {
   const reader = new WireReader(record);
   while (!reader.done) {
@@ -75,7 +81,7 @@ export function recordValue(record: Uint8Array): Uint8Array {
   return EMPTY;
 }
 
-/** The record as it would be with an empty value; the record itself if it has none. */
+/** Returns a copy of the record without its value, or the record itself if the value is empty. */
 export function withoutValue(record: Uint8Array): Uint8Array {
   const value = recordValue(record);
   if (value.length === 0) return record;
@@ -87,7 +93,7 @@ export function withoutValue(record: Uint8Array): Uint8Array {
   return stripped;
 }
 
-/** The same without its lease: both are its last fields. */
+/** Like `withoutValue`, but also removes the lease. The value and the lease are the record's last fields. */
 export function withoutValueAndLease(record: Uint8Array): Uint8Array {
   const reader = new WireReader(record);
   while (!reader.done) {

@@ -1,12 +1,15 @@
 import type { Revision } from "../base/ids.ts";
 
-/** The fields of a slot beside its main revision: the sub revision, and where the record is. */
+/**
+ * The offsets of a slot's fields other than its main revision: the sub revision and the record's location. WIDTH is
+ * their number.
+ */
 const [SUB, BUFFER, OFFSET, LENGTH, WIDTH] = [0, 1, 2, 3, 4];
 const INITIAL_SLOTS = 64;
-/** A shard holds the records of this many bytes, so that growing one takes a few milliseconds at most. */
+/** A shard covers about this many bytes of records, so that growing it takes at most a few milliseconds. */
 const SHARD_BYTES = 4 * 1024 * 1024;
 const MAX_SHARDS = 1024;
-/** No record has this main revision. */
+/** Marks a free slot. No record has this main revision. */
 const FREE = -1;
 
 /**

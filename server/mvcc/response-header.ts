@@ -1,7 +1,10 @@
 import type { Revision } from "../base/ids.ts";
 import type { ResponseHeader } from "../proto/gen/rpc_pb.js";
 
-/** A header with the revision only; whoever answers fills in cluster, member and term. */
+/**
+ * Creates a header with only the revision. The code that sends the response fills in the cluster ID, member ID and
+ * term.
+ */
 export function revisionHeader(revision: Revision): ResponseHeader {
   return {
     $typeName: "etcdserverpb.ResponseHeader",

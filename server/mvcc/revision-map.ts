@@ -1,12 +1,12 @@
 import type { Revision } from "../base/ids.ts";
 
-/** Sub revisions below this share a number with their main revision, as long as that leaves it safe. */
+/** Sub revisions below this are combined with their main revision into one number, if the result is a safe integer. */
 const SUBS_PER_MAIN = 1024;
 const MAX_MAIN = Number.MAX_SAFE_INTEGER / SUBS_PER_MAIN - 1;
 
 /**
- * A map by (main, sub). Numbers are found fastest, so nearly every pair becomes one. What a large transaction has beyond
- * that is found by its main revision first.
+ * A map keyed by (main, sub). Numeric keys are the fastest, so nearly every pair is combined into one number. The
+ * remaining pairs, such as those of large transactions, use nested maps keyed by the main revision first.
  */
 export class RevisionMap<V> {
   readonly #byNumber = new Map<number, V>();

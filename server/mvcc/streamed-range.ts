@@ -6,7 +6,7 @@ import { WireResponse } from "./wire-response.ts";
 
 const RANGE_RESPONSE_TAG = 0x0a;
 
-/** One message of a range that is answered in pieces. */
+/** One message of a streamed range response. */
 export class StreamedRange extends WireResponse implements RangeStreamResponse {
   readonly $typeName = "etcdserverpb.RangeStreamResponse";
   readonly rangeResponse: RangeWireResponse;

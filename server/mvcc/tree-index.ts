@@ -12,14 +12,20 @@ import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { packBlocks } from "./pack-blocks.ts";
 
-/** Children of an inner node, at most. */
+/** The maximum number of children of an inner node. */
 const MAX_CHILDREN = 64;
-/** A block that a compaction leaves with so few keys gives them to a neighbor, if it is small enough to copy. */
+/**
+ * A block that a compaction reduces to this many keys or fewer is merged into a neighbor, if it is small enough to
+ * copy.
+ */
 const SPARSE_KEYS = BLOCK_KEYS / 4;
 const MAX_MERGED_BYTES = 16 * 1024;
 const SLICE_SEPARATORS = 1000;
 
-/** `keys[i]` is not above any key of `children[i + 1]` and above all keys of `children[i]`. */
+/**
+ * An inner node. `keys[i]` is greater than all keys in `children[i]`, and at most the smallest key in `children[i +
+ * 1]`.
+ */
 interface InnerNode {
   readonly keys: ByteString[];
   readonly children: Node[];
@@ -27,16 +33,15 @@ interface InnerNode {
 
 type Node = KeyBlock | InnerNode;
 
-/** A node that has been cut in two: the right half and the smallest key that belongs there. */
+/** The result of splitting a node: the right half and the smallest key that belongs in it. */
 interface Split {
   readonly key: ByteString;
   readonly right: Node;
 }
 
 /**
- * All keys in order, each with its history: a B+tree whose leaves are blocks of keys, linked with each other. A
- * block goes when it is empty ("free at empty"), which keeps lookups logarithmic in the largest size the index
- * ever had.
+ * The index of all keys and their histories. It is a B+tree whose leaves are linked blocks of keys. A block is removed
+ * when it becomes empty ("free at empty"), which keeps lookups logarithmic in the index's peak size.
  */
 export class TreeIndex implements HistoryIndex {
   readonly #pages = new ColumnPages();
@@ -44,23 +49,23 @@ export class TreeIndex implements HistoryIndex {
   #aliveCount = 0;
   /** The total length of the keys in inner nodes. */
   #separatorBytes = 0;
-  /** Where a key belongs that `get` did not find: it is likely to be added next. */
+  /** The insertion point of the last key that `get` did not find, which is likely to be added next. */
   #lastMiss: { readonly key: ByteString; readonly block: KeyBlock; readonly position: number } | undefined;
-  /** What `get` found last: it is likely to be asked for again, to be written. */
+  /** The last key that `get` found, which is likely to be looked up again for a write. */
   #lastHitKey: ByteString | undefined;
   #lastHit: KeyIndex | undefined;
 
-  /** Keys that have a value now. */
+  /** The number of keys that currently exist. */
   get aliveCount(): number {
     return this.#aliveCount;
   }
 
-  /** The memory that the index counts as. */
+  /** The accounted memory of the index. */
   get bytes(): number {
     return this.#pages.blockBytes + this.#separatorBytes;
   }
 
-  /** The handle is good until a key comes to the index or leaves it. */
+  /** Returns a handle to a key's history. It is valid until a key is added to or removed from the index. */
   get(key: ByteString): KeyIndex | undefined {
     if (key === this.#lastHitKey) return this.#lastHit;
     if (key === this.#lastMiss?.key) return undefined;
@@ -75,7 +80,9 @@ export class TreeIndex implements HistoryIndex {
     return undefined;
   }
 
-  /** A new version of a key; versions come in the order of their revisions. `known` is what `get` gave. */
+  /**
+   * Adds a version of a key. Versions must be added in revision order. `existing` is the result of `get` for that key.
+   */
   add(key: ByteString, existing: KeyIndex | undefined, version: KeyVersion): void {
     if (existing?.isAlive) this.#aliveCount--;
     if (!version.isTombstone) this.#aliveCount++;
@@ -83,7 +90,7 @@ export class TreeIndex implements HistoryIndex {
     else this.#insert(key, version);
   }
 
-  /** The first version of a key that comes after all that are here. It needs no search. */
+  /** Adds the first version of a key that sorts after all existing keys, without a search. */
   append(key: ByteString, version: KeyVersion): void {
     let node = this.#root;
     while (!(node instanceof KeyBlock)) node = node.children[node.children.length - 1] as Node;
@@ -92,8 +99,9 @@ export class TreeIndex implements HistoryIndex {
   }
 
   /**
-   * Visits at most `limit` keys, dead ones too, and fewer long ones; returns where to go on, undefined at the end of the range. The
-   * visitor must neither change the index nor keep the handle, which is the same at every visit.
+   * Visits at most `limit` keys, including deleted ones. A long key counts as several. Returns the rest of the range,
+   * or undefined at its end. The visitor must not modify the index or retain the handle, which is reused for every
+   * visit.
    */
   scan(range: KeyRange, limit: number, visit: (history: KeyIndex) => void): KeyRange | undefined {
     let block: KeyBlock | undefined = this.#blockFor(range.from);
@@ -116,8 +124,8 @@ export class TreeIndex implements HistoryIndex {
   }
 
   /**
-   * Compacts keys from `from` on until `limit` of them have been visited or at least `limit` versions dropped,
-   * which go to `dropped`; returns where to go on.
+   * Compacts keys, starting at `from`, until it has visited `limit` keys or dropped at least `limit` versions. Appends
+   * the dropped versions to `dropped`. Returns the key to resume from, or undefined at the end.
    */
   compact(from: ByteString, revision: Revision, limit: number, dropped: KeyVersion[]): ByteString | undefined {
     let block = this.#blockFor(from);
@@ -193,7 +201,7 @@ export class TreeIndex implements HistoryIndex {
     return node.children.length > MAX_CHILDREN ? splitInner(node) : undefined;
   }
 
-  /** Lets go of the keys in these slots, and of what versions that have been dropped took. */
+  /** Removes the keys in these slots, and frees the memory of dropped versions. */
   #removeSlots(block: KeyBlock, emptiedSlots: ReadonlySet<number>): void {
     this.#lastMiss = undefined;
     this.#lastHitKey = undefined;
@@ -202,7 +210,10 @@ export class TreeIndex implements HistoryIndex {
     if (emptiedSlots.size > 0 && block.count <= SPARSE_KEYS && block.bytes <= MAX_MERGED_BYTES) this.#merge(block);
   }
 
-  /** A block's columns have a fixed size, so deleting scattered keys would free almost no memory without this. */
+  /**
+   * Moves a sparse block's keys into its neighbors. A block's columns have a fixed size, so deleting scattered keys
+   * would otherwise free almost no memory.
+   */
   #merge(block: KeyBlock): void {
     const histories = Array.from({ length: block.count }, (_, position) => {
       const history = new KeyIndex(block, block.slotAt(position));
@@ -222,7 +233,7 @@ export class TreeIndex implements HistoryIndex {
     this.#root = root;
   }
 
-  /** Takes the block of the key out of the tree below the node; returns whether the node is empty now. */
+  /** Removes the key's block from the subtree at `node`. Returns whether the node is now empty. */
   #removeFrom(node: Node, key: ByteString): boolean {
     if (node instanceof KeyBlock) return true;
     const childIndex = upperBound(node.keys, key);
@@ -242,7 +253,8 @@ function insertIntoBlock(block: KeyBlock, key: ByteString, version: KeyVersion):
     block.insert(position, key, version);
     return undefined;
   }
-  // Keys that come in ascending order leave full blocks behind; before a block of few keys they would make another.
+  // Keys that arrive in ascending order start a new block and leave this one full. If the next block is sparse, split
+  // in the middle instead, to avoid creating another sparse block.
   const isAppend = position === BLOCK_KEYS && (block.next === undefined || block.next.count >= BLOCK_KEYS >> 1);
   const middle = isAppend ? BLOCK_KEYS : BLOCK_KEYS >> 1;
   const right = block.split(middle);
@@ -251,7 +263,7 @@ function insertIntoBlock(block: KeyBlock, key: ByteString, version: KeyVersion):
   return { key: right.keyAt(0), right };
 }
 
-/** The level above these nodes. Each node comes with the smallest key that belongs to it. */
+/** Builds the level above these nodes. Each node is paired with the smallest key that belongs in it. */
 function buildParentLevel(level: readonly Split[]): Split[] {
   return Array.from({ length: Math.ceil(level.length / MAX_CHILDREN) }, (_, parentIndex) => {
     const group = level.slice(parentIndex * MAX_CHILDREN, (parentIndex + 1) * MAX_CHILDREN);

@@ -7,11 +7,11 @@ import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { TreeIndex } from "./tree-index.ts";
 
-/** The index as a transaction sees it that has worked out changes and not written them yet. */
+/** A transaction's view of the index, with its staged changes overlaid on the committed keys. */
 export class TxnIndex implements HistoryIndex {
   readonly #committedIndex: TreeIndex;
   readonly #changed = new LargeMap<KeyVersion>();
-  /** The changed keys in order; made for the first scan, which few transactions need after a change. */
+  /** The changed keys in order. It is built on the first scan, because few transactions scan after a change. */
   #sortedChanges: TreeIndex | undefined;
 
   constructor(committedIndex: TreeIndex) {
@@ -31,7 +31,7 @@ export class TxnIndex implements HistoryIndex {
   scan(range: KeyRange, limit: number, visit: (history: KeyHistory) => void): KeyRange | undefined {
     const changed: ByteString[] = [];
     const restChanged = this.#orderedChanges().scan(range, limit, ({ key }) => changed.push(key));
-    // Beyond the last of them there may be more that the next call has to see.
+    // If changed keys remain, stop at the first of them, so that the next call visits it.
     const scanRange: KeyRange = restChanged ? { from: range.from, to: restChanged.from, isSingle: false } : range;
     let next = 0;
     const visitChanged = (isBefore: (key: ByteString) => boolean): void => {
@@ -56,7 +56,9 @@ export class TxnIndex implements HistoryIndex {
   }
 }
 
-/** A key that the transaction changes: its newest version is the transaction's, the others are in the index. */
+/**
+ * A key that the transaction has changed. Its newest version is the staged one, and older versions come from the index.
+ */
 class ChangedKey implements KeyHistory {
   readonly #committedIndex: TreeIndex;
   readonly key: ByteString;

@@ -2,24 +2,27 @@ import type { Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import { RecordTable } from "./record-table.ts";
 
-/** What an entry costs beside its record: two to four slots in the table. */
+/** The memory overhead of an entry: two to four slots in the table. */
 const ENTRY_OVERHEAD = 96;
 
 /** The size of a generation before any read has missed. */
 const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
-/** A cache that is not read keeps this part of that: the latest writes, for a reader that may come. */
+/**
+ * A cache that is not being read shrinks to this fraction, so that it still holds the latest writes for a future
+ * reader.
+ */
 const UNREAD_SHARE = 1 / 4;
-/** What is left of the cache's growth after a generation in which no read missed. */
+/** The fraction of the cache's growth that remains after a generation without misses. */
 const DECAY = 7 / 8;
 
 /**
  * Caches the stored records (raw bytes) of recent and frequently read revisions, up to a limit in bytes.
  *
- * There are two generations. A record that is used moves to the young one. When that is full, the old one is dropped and
- * the young one takes its place. This is nearly as good as LRU, and needs no list.
+ * There are two generations. A record that is used moves to the young one. When that is full, it replaces the old one,
+ * which is dropped. This is nearly as good as LRU, and needs no list.
  *
  * The cache starts small, and grows by each record that a read had to fetch. Writes alone never make it grow, and it
- * shrinks again when they are all that it sees.
+ * shrinks again under a write-only workload.
  */
 export class ValueCache {
   readonly #maxGenerationBytes: number;
@@ -32,7 +35,7 @@ export class ValueCache {
   /** The number of generations that have begun since the last read. */
   #unreadGenerations = Infinity;
 
-  /** `share` returns the part of `maxBytes` that the cache may use now. */
+  /** `share` returns the fraction of `maxBytes` that the cache may currently use. */
   constructor(maxBytes: number, share: () => number = () => 1) {
     this.#share = share;
     this.#maxGenerationBytes = maxBytes / 2;

@@ -3,31 +3,31 @@ import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 
-/** Keys that one slice visits. */
+/** The number of keys visited per slice. */
 const SLICE_KEYS = 5000;
 
-/** The versions that the keys of a range had at a revision: as many as are wanted, and the number of all. */
+/** Collects the versions that the keys of a range had at a revision, up to a limit, and counts all of those keys. */
 export class VersionCollector {
   versions: KeyVersion[] = [];
-  /** Keys that had a value. */
+  /** The number of visited keys that existed at the revision. */
   count = 0;
   readonly #revision: Revision;
   readonly #filter: ((version: KeyVersion) => boolean) | undefined;
   #remaining: number;
 
-  /** Versions that do not pass are only counted. */
+  /** Versions that `filter` rejects are counted but not collected. */
   constructor(revision: Revision, maxVersions: number, filter?: (version: KeyVersion) => boolean) {
     this.#filter = filter;
     this.#revision = revision;
     this.#remaining = maxVersions;
   }
 
-  /** The rest is only counted. */
+  /** Whether the limit is reached, so that further keys are only counted. */
   get isComplete(): boolean {
     return this.#remaining === 0;
   }
 
-  /** Visits some thousand keys of a range; returns where to go on, undefined at its end. */
+  /** Visits one slice of a range. Returns the rest of the range, or undefined at its end. */
   visit(index: HistoryIndex, range: KeyRange): KeyRange | undefined {
     if (!range.isSingle) return index.scan(range, SLICE_KEYS, this.#visit);
     const history = index.get(range.from);

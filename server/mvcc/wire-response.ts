@@ -6,19 +6,19 @@ import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
 import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
 import type { Fetching } from "./fetching.ts";
 
-/** Records written between two pauses. */
+/** The maximum number of records written between two pauses. */
 const SLICE_RECORDS = 2000;
-/** Bytes of an answer written between two pauses. */
+/** The number of response bytes written between two pauses. */
 export const SLICE_BYTES = 2 * 1024 * 1024;
 
 /**
- * An answer that knows its form on the wire. A stored record is, byte for byte, the KeyValue that goes out, so an answer of any
- * size is put together from records as they are, with pauses. Its header must be complete before.
+ * A response that encodes itself. A stored record is identical to the encoded KeyValue, so a response of any size is
+ * assembled from unmodified records, in slices. Its header must be complete before it is encoded.
  */
 export abstract class WireResponse {
   #encoded: Uint8Array | undefined;
 
-  /** Works out how many bytes `writeTo` will write. */
+  /** Computes how many bytes `writeTo` will write. */
   abstract measure(): Slices<number>;
   abstract writeTo(writer: WireWriter): Slices<void>;
 
@@ -30,10 +30,10 @@ export abstract class WireResponse {
     return encoded;
   }
 
-  /** The answer has left: what it has borrowed goes back. */
+  /** Returns any pooled buffers once the response has been sent. */
   release(): void {}
 
-  /** The whole message, if it can be completed in memory that the answer has already. */
+  /** Returns the encoded message if it can be completed in memory that the response already holds. */
   protected encodeInPlace(): Uint8Array | undefined {
     return undefined;
   }
@@ -42,7 +42,10 @@ export abstract class WireResponse {
     return runToCompletion(this.#write(runToCompletion(this.measure())));
   }
 
-  /** Makes the message with pauses, once there is room for it. With `isInPlace` a large range needs no room for a copy. */
+  /**
+   * Encodes the message in slices, once the memory budget allows it. With `isInPlace`, a large range needs no memory
+   * for a copy.
+   */
   *encode(isInPlace = false): Fetching<void> {
     this.#encoded = isInPlace ? this.encodeInPlace() : undefined;
     if (this.#encoded) return;
@@ -59,20 +62,20 @@ export abstract class WireResponse {
   }
 }
 
-/** The codec of answers of which some know their form on the wire. */
+/** Returns an encoder that uses a WireResponse's own encoding, and the protobuf schema for other responses. */
 export function wireResponseEncoder(schema: DescMessage): (response: unknown) => Uint8Array {
   return (response) =>
     response instanceof WireResponse ? response.takeEncoded() : toBinary(schema, response as never);
 }
 
-/** Bytes of records, each in a field of its own. */
+/** Returns the encoded size of the records, each as a separate field. */
 export function recordsSize(records: readonly Uint8Array[]): number {
   let size = 0;
   for (const { length } of records) size += lengthDelimitedSize(length);
   return size;
 }
 
-/** Writes records, each in a field with this tag. */
+/** Writes each record as a field with the given tag. */
 export function* writeRecords(writer: WireWriter, tag: number, records: readonly Uint8Array[]): Slices<void> {
   let sliceStart = writer.position;
   let sliceRecords = 0;

@@ -93,10 +93,10 @@ export class WriteTxn implements RangeView {
   readonly #view: RangeView;
   readonly #main: Revision;
   readonly #changes: Change[] = [];
-  /** The store's index plus the first `indexed` changes. Created on the first read after a change. */
+  /** The store's index plus the first `#indexedCount` changes. Created on the first read after a change. */
   #index: TxnIndex | undefined;
   #indexedCount = 0;
-  /** Fingerprints of the keys of the first `printed` changes. */
+  /** Fingerprints of the keys of the first `#fingerprintedCount` changes. */
   #fingerprints: KeyFingerprints | undefined;
   #fingerprintedCount = 0;
   #operations = 0;
@@ -191,7 +191,10 @@ export class WriteTxn implements RangeView {
     return existing?.isAlive ? this.#delete(name, existing.newest()) : undefined;
   }
 
-  /** Stages the deletion of a range. Returns the deleted versions in key order if `wantsVersions`, and otherwise none. */
+  /**
+   * Stages the deletion of a range. Returns the deleted versions in key order if `shouldReturnVersions` is set, and
+   * otherwise none.
+   */
   *deleteRange(range: KeyRange, pace: Pace, shouldReturnVersions = false): Slices<readonly KeyVersion[]> {
     if (range.isSingle) {
       const deleted = this.deleteKey(bytesOf(range.from), range.from);
