@@ -6,10 +6,10 @@ import { reduceUncommittedSize } from "./leader-log.ts";
 import { propose } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";
 
-/** Leaves the joint configuration; without data it can never be refused for its size. */
+/** The entry that leaves a joint configuration. It has no data, so the uncommitted size limit never rejects it. */
 const leaveJointEntry: Entry = { type: EntryType.ConfChangeV2, term: 0, index: 0, data: undefined };
 
-/** The application has applied these entries. */
+/** Records that the application has applied these entries. */
 export function entriesApplied(raft: RaftState, entries: readonly Entry[]): void {
   const last = entries.at(-1);
   if (last === undefined) return;
@@ -17,7 +17,7 @@ export function entriesApplied(raft: RaftState, entries: readonly Entry[]): void
   reduceUncommittedSize(raft, payloadSize(entries));
 }
 
-/** The snapshot is written and applied. */
+/** Records that the snapshot has been written and applied. */
 export function snapshotApplied(raft: RaftState, { metadata }: Snapshot): void {
   raft.log.stableSnapshotTo(metadata.index);
   if (!raft.log.hasUnstableSnapshot) raft.membersBeforeSnapshot = undefined;
@@ -27,6 +27,6 @@ export function snapshotApplied(raft: RaftState, { metadata }: Snapshot): void {
 function appliedTo(raft: RaftState, index: Index, size: number): void {
   raft.log.appliedTo(Math.max(index, raft.log.applied), size);
   const isDue = raft.log.applied >= raft.pendingConfIndex && raft.role === "leader";
-  // Dropped while leadership is handed over; asked again with every entry that is applied.
+  // The proposal is dropped during a leadership transfer, so it is retried whenever entries are applied.
   if (isDue && raft.tracker.configuration.autoLeave) propose(raft, [leaveJointEntry]);
 }

@@ -1,8 +1,8 @@
 import type { Index } from "../base/ids.ts";
 
 /**
- * How far committed entries have been handed out and applied, and how many wire bytes lie between the two.
- * Handing out pauses at the limit. Invariant: applied <= applying.
+ * Tracks which committed entries have been delivered to the application and which have been applied. Delivery pauses
+ * when the encoded size of the entries in between reaches the limit. Invariant: applied <= applying.
  */
 export class ApplyWindow {
   readonly #maxSize: number;
@@ -17,7 +17,7 @@ export class ApplyWindow {
     this.#maxSize = maxSize;
   }
 
-  /** The last index that was handed out. */
+  /** The last index that was delivered to the application. */
   get applying(): Index {
     return this.#applying;
   }
@@ -27,24 +27,24 @@ export class ApplyWindow {
     return this.#applied;
   }
 
-  /** Nothing more is handed out until something is applied. */
+  /** Whether delivery is paused until more entries are applied. */
   get isPaused(): boolean {
     return this.#isPaused;
   }
 
-  /** Wire bytes that may still be handed out. */
+  /** The encoded size of the entries that may still be delivered. */
   get remainingBytes(): number {
     return this.#maxSize - this.#size;
   }
 
-  /** Entries up to `last` were handed out; `hasMore` tells that the limit cut them short. */
+  /** Records that the entries up to `last` were delivered. `hasMore` is true if the limit held back further entries. */
   accept(last: Index, { size, hasMore }: { readonly size: number; readonly hasMore: boolean }): void {
     this.#applying = last;
     this.#size += size;
     this.#isPaused = this.#size >= this.#maxSize || hasMore;
   }
 
-  /** Entries up to an index were applied. */
+  /** Records that the entries up to `index` were applied. */
   appliedTo(index: Index, size: number): void {
     this.#applied = index;
     this.#applying = Math.max(this.#applying, index);

@@ -9,7 +9,7 @@ import type { RaftState } from "./raft-state.ts";
 import { broadcastAppend } from "./replication.ts";
 import { becomeFollower, becomeLeader } from "./roles.ts";
 
-/** What a candidate or pre-candidate does with a message of its term. */
+/** Handles a message of the current term on a candidate or pre-candidate. */
 export function stepCandidate(raft: RaftState, message: Message): ProposalResult {
   if (message.type === MessageType.Prop) return "dropped";
   handlers[message.type]?.(raft, message);
@@ -28,7 +28,7 @@ const handlers: Handlers = {
   },
 };
 
-/** Somebody else was elected in this term. */
+/** Becomes a follower of the member that won the election in this term. */
 function followWinner(raft: RaftState, message: Message): void {
   becomeFollower(raft, message.term, message.from);
   stepFollower(raft, message);

@@ -7,7 +7,10 @@ import type { ChangeResult, Members, NewMemberOptions } from "./conf-changer.ts"
 import { restoreMembers } from "./conf-restore.ts";
 import { confStateOf } from "./configuration.ts";
 
-/** The members after a committed change. It was checked before it was proposed: a refusal here is a bug. */
+/**
+ * Returns the members after a committed change. The change was validated before it was proposed, so a rejection here is
+ * a bug.
+ */
 export function changeMembers(before: Members, anyChange: AnyConfChange, options: NewMemberOptions): Members {
   const change = asConfChangeV2(anyChange);
   const kind = jointTransitionOf(change);
@@ -22,7 +25,7 @@ export function changeMembers(before: Members, anyChange: AnyConfChange, options
   return result.members;
 }
 
-/** The same for who knows the configuration alone, and nobody's progress. */
+/** Returns the ConfState after a committed change, for callers that do not track progress. */
 export function confStateAfter(before: ConfState, change: AnyConfChange): ConfState {
   const placeholderOptions: NewMemberOptions = { lastIndex: 0, maxInflightMessages: 1, maxInflightBytes: 0 };
   return confStateOf(

@@ -8,20 +8,20 @@ import { checkConfiguration } from "./conf-invariants.ts";
 import { Inflights } from "./inflights.ts";
 import { Progress } from "./progress.ts";
 
-/** A configuration and the progress of everyone in it: what a change starts from and what it yields. */
+/** A configuration and the progress of its members. It is the input and the output of a membership change. */
 export interface Members {
   readonly configuration: Configuration;
   readonly progress: ReadonlyMap<NodeId, Progress>;
 }
 
-/** What the progress of a new member is made from. */
+/** The values that initialize a new member's progress. */
 export interface NewMemberOptions {
   readonly lastIndex: Index;
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
 }
 
-/** The members after a change, or why it is refused; a refused change has no effect. */
+/** The members after a change, or the reason why it was rejected. A rejected change has no effect. */
 export type ChangeResult = { readonly members: Members } | { readonly refused: string };
 
 /** Changes at most one voter, without a joint phase. */
@@ -40,7 +40,7 @@ export function simpleChange(
   return draft.finish();
 }
 
-/** Makes the present voters the outgoing half and applies the changes to the incoming one (Raft thesis 4.3). */
+/** Makes the current voters the outgoing set, and applies the changes to the incoming set (Raft thesis 4.3). */
 export function enterJoint(
   before: Members,
   changes: readonly ConfChangeSingle[],
@@ -56,7 +56,7 @@ export function enterJoint(
   return draft.finish();
 }
 
-/** Drops the outgoing half; voters that were to be demoted become learners now. */
+/** Drops the outgoing voters. Voters with a pending demotion become learners. */
 export function leaveJoint(before: Members, options: NewMemberOptions): ChangeResult {
   if (!isJoint(before.configuration)) return { refused: "can't leave a non-joint config" };
   const draft = new Draft(before, options);
@@ -64,7 +64,7 @@ export function leaveJoint(before: Members, options: NewMemberOptions): ChangeRe
   return draft.finish();
 }
 
-/** A copy on which a change is tried. */
+/** A mutable copy of the members, so that a rejected change leaves the original intact. */
 class Draft {
   readonly incoming: Set<NodeId>;
   outgoing: Set<NodeId>;
@@ -85,7 +85,7 @@ class Draft {
 
   apply(changes: readonly ConfChangeSingle[]): void {
     for (const { type, nodeId } of changes) {
-      if (nodeId === 0n) continue; // etcd blanks the id of a change that it decided not to make
+      if (nodeId === 0n) continue; // etcd zeroes the ID of a change that it decided not to apply
       switch (type) {
         case ConfChangeType.AddNode:
           this.#makeVoter(nodeId);
@@ -170,14 +170,14 @@ class Draft {
         match: 0,
         next: Math.max(lastIndex, 1),
         isLearner,
-        isRecentlyActive: true, // else a quorum check could depose us before the newcomer has had a chance to answer
+        isRecentlyActive: true, // otherwise the leader could fail a quorum check before the new member can respond
         inflights: new Inflights(maxInflightMessages, maxInflightBytes),
       }),
     );
   }
 }
 
-/** How many ids are in exactly one of the sets. */
+/** Counts the IDs that are in exactly one of the sets. */
 function symmetricDifferenceSize(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): number {
   let common = 0;
   for (const id of a) if (b.has(id)) common++;

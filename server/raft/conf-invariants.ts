@@ -4,7 +4,7 @@ import { isJoint } from "./configuration.ts";
 import type { Configuration } from "./configuration.ts";
 import type { Progress } from "./progress.ts";
 
-/** Crashes on a configuration that no sequence of changes can make. */
+/** Asserts the invariants that every sequence of valid changes preserves. */
 export function checkConfiguration(configuration: Configuration, progress: ReadonlyMap<NodeId, Progress>): void {
   const { incoming, outgoing, learners, learnersNext, autoLeave } = configuration;
   for (const ids of [incoming, outgoing, learners, learnersNext]) {

@@ -6,7 +6,7 @@ import { simpleChange, enterJoint } from "./conf-changer.ts";
 import type { ChangeResult, Members, NewMemberOptions } from "./conf-changer.ts";
 import { emptyConfiguration } from "./configuration.ts";
 
-/** The members that a stored state describes, reached by the same changes by which a running cluster reaches it. */
+/** Rebuilds the members from a stored ConfState, by applying the same kinds of changes as a running cluster would. */
 export function restoreMembers(state: ConfState, options: NewMemberOptions): Members {
   const add = (ids: readonly NodeId[]) => singleChanges(ConfChangeType.AddNode, ids);
   const addLearners = (ids: readonly NodeId[]) => singleChanges(ConfChangeType.AddLearnerNode, ids);

@@ -4,17 +4,17 @@ import type { JointConfig } from "./quorum-joint.ts";
 import { sortedIds } from "./sorted-ids.ts";
 
 /**
- * Who takes part and how. A member is a voter (of either half) or a learner, never both: a voter that is
- * demoted in a joint change waits in `learnersNext` until the joint configuration is left.
+ * The members of the Raft group and their roles. A member is a voter (incoming or outgoing) or a learner, never both. A
+ * voter that a joint change demotes therefore stays in `learnersNext` until the joint configuration is left.
  */
 export interface Configuration extends JointConfig {
   readonly learners: ReadonlySet<NodeId>;
   readonly learnersNext: ReadonlySet<NodeId>;
-  /** The leader leaves the joint configuration by itself as soon as it has applied it. */
+  /** Whether the leader automatically leaves the joint configuration as soon as it has applied it. */
   readonly autoLeave: boolean;
 }
 
-/** Nobody yet: what a member that has neither log nor snapshot starts with. */
+/** The initial configuration of a member that has neither a log nor a snapshot. */
 export const emptyConfiguration: Configuration = {
   incoming: new Set(),
   outgoing: new Set(),
@@ -23,12 +23,12 @@ export const emptyConfiguration: Configuration = {
   autoLeave: false,
 };
 
-/** Whether two majorities decide. */
+/** Checks whether the configuration is joint, so that decisions need a majority of both voter sets. */
 export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.size > 0;
 }
 
-/** The form in which snapshots and the backend keep a configuration. */
+/** Converts a configuration to the ConfState that snapshots and the backend store. */
 export function confStateOf(configuration: Configuration): ConfState {
   return {
     voters: sortedIds(configuration.incoming),
@@ -39,7 +39,7 @@ export function confStateOf(configuration: Configuration): ConfState {
   };
 }
 
-/** Whether two states describe the same configuration, whatever the order of their ids. */
+/** Checks whether two ConfStates describe the same configuration, ignoring the order of IDs. */
 export function areConfStatesEquivalent(a: ConfState, b: ConfState): boolean {
   return (
     hasSameIds(a.voters, b.voters) &&

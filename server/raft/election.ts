@@ -6,24 +6,27 @@ import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeCandidate, becomePreCandidate } from "./roles.ts";
 
-/** Why a member stands for election; a transfer skips the pre-vote and the voters' loyalty to the old leader. */
+/**
+ * The kind of a campaign. A transfer skips the pre-vote, and voters consider it even while the old leader's lease is
+ * valid.
+ */
 export type Campaign = "pre-election" | "election" | "transfer";
 
-/** Marks the vote requests of a transfer; etcd's spelling, it travels. */
+/** Marks the vote requests of a leadership transfer. It is sent on the wire, so it must match etcd's value. */
 const TRANSFER_CONTEXT = new TextEncoder().encode("CampaignTransfer");
 
-/** Stands for election unless something forbids it. */
+/** Starts a campaign, unless this member is the leader, is not promotable or has an unapplied membership change. */
 export function campaign(raft: RaftState, kind: Campaign): void {
   if (raft.role === "leader" || !isPromotable(raft) || hasUnappliedConfChange(raft)) return;
   requestVotes(raft, kind);
 }
 
-/** Becomes (pre-)candidate and asks all voters, itself included. */
+/** Becomes a candidate or pre-candidate and requests the votes of all voters, including its own. */
 export function requestVotes(raft: RaftState, kind: Campaign): void {
   const isPreVote = kind === "pre-election";
   if (isPreVote) becomePreCandidate(raft);
   else becomeCandidate(raft);
-  // A pre-vote asks about the term that would follow.
+  // A pre-vote is for the next term.
   const term = isPreVote ? raft.term + 1 : raft.term;
   const type = isPreVote ? MessageType.PreVote : MessageType.Vote;
   const context = kind === "transfer" ? TRANSFER_CONTEXT : undefined;
@@ -34,12 +37,12 @@ export function requestVotes(raft: RaftState, kind: Campaign): void {
   }
 }
 
-/** Whether this member could lead: it votes, and no snapshot is on its way to its disk. */
+/** Checks whether this member can become leader: it must be a voter and have no snapshot waiting to be written. */
 export function isPromotable(raft: RaftState): boolean {
   return raft.tracker.get(raft.id)?.isLearner === false && !raft.log.hasUnstableSnapshot;
 }
 
-/** Whether a vote request is ignored because a leader was heard of lately (Raft thesis 6.4.1, 4.2.3). */
+/** Checks whether to ignore a vote request because the leader was recently active (Raft thesis 6.4.1, 4.2.3). */
 export function isInLease(raft: RaftState, request: Message): boolean {
   const isForced = request.context !== undefined && equalBytes(request.context, TRANSFER_CONTEXT);
   if (isForced || !raft.config.checkQuorum || raft.leader === NO_NODE) return false;
@@ -47,23 +50,24 @@ export function isInLease(raft: RaftState, request: Message): boolean {
 }
 
 /**
- * The leader itself asks for votes, so it leads no more: there is nobody to stay loyal to. Of the election timeout only the random part
- * is left, which keeps candidates apart. etcd's raft waits for all of it.
+ * Expires the leader's lease. Called when the leader itself requests votes, which shows that it has stepped down. Only
+ * the random part of the election timeout remains, to avoid split votes. etcd's raft waits for the whole timeout.
  */
 export function endLease(raft: RaftState): void {
   raft.electionElapsed = Math.max(raft.electionElapsed, raft.config.electionTicks);
 }
 
 /**
- * Answers a vote request. Learners vote too: a member may have been promoted and not know it yet, while its
- * vote is needed to elect the leader that will tell it.
+ * Responds to a vote request. Learners vote too, because a member may not yet have learned of its promotion, and its
+ * vote may be needed to elect the leader that will inform it.
  */
 export function handleVoteRequest(raft: RaftState, request: Message): void {
   const { type, from, term } = request;
   const isVoteAvailable = raft.vote === from || (raft.vote === NO_NODE && raft.leader === NO_NODE);
   const canVote = isVoteAvailable || (type === MessageType.PreVote && term > raft.term);
   if (canVote && raft.log.isUpToDate({ index: request.index, term: request.logTerm })) {
-    // The term of the request, which for a pre-vote is not ours: the answer would else be taken for outdated.
+    // Respond with the request's term. For a pre-vote it differs from ours, and a response with our term would be
+    // ignored as stale.
     send(raft, { type: voteResponseType(type), to: from, term });
     if (type === MessageType.PreVote) return;
     raft.electionElapsed = 0;
@@ -77,7 +81,10 @@ function voteResponseType(type: MessageType): MessageType {
   return type === MessageType.PreVote ? MessageType.PreVoteResp : MessageType.VoteResp;
 }
 
-/** A committed change that is not applied means that this member counts votes in an outdated configuration. */
+/**
+ * Checks for a committed but unapplied membership change, with which votes would be counted in an outdated
+ * configuration.
+ */
 function hasUnappliedConfChange(raft: RaftState): boolean {
   const { applied, committed } = raft.log;
   for (let index = applied + 1; index <= committed;) {

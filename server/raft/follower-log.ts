@@ -12,7 +12,7 @@ import type { RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./roles.ts";
 import { switchToConfiguration } from "./switch-configuration.ts";
 
-/** Takes a leader's entries, or tells it where to look for the place where the logs agree. */
+/** Appends the leader's entries, or rejects them with a hint about where the logs may match. */
 export function handleAppend(raft: RaftState, message: Message): void {
   const { from: to, index, logTerm, entries } = message;
   raft.leaderCommit = Math.max(raft.leaderCommit, message.commit);
@@ -22,15 +22,16 @@ export function handleAppend(raft: RaftState, message: Message): void {
   } else if (raft.log.maybeAppend({ index, term: logTerm }, entries, message.commit)) {
     send(raft, { type: MessageType.AppResp, to, index: index + entries.length });
   } else {
-    // Skips our whole tail of terms that the leader cannot have at this index.
+    // The hint skips all trailing entries whose terms are too high to match the leader's log at this index.
     const hint = raft.log.findConflictByTerm(Math.min(index, raft.log.lastIndex), logTerm);
     send(raft, { type: MessageType.AppResp, to, index, reject: true, rejectHint: hint.index, logTerm: hint.term });
   }
 }
 
 /**
- * A leader has every entry that was ever committed (Raft thesis 3.6.3). One that has another in its place was elected by members
- * that had lost theirs; etcd answers with its commit index then, and both try for ever.
+ * Throws if the leader's entries conflict with committed ones. A leader has every committed entry (Raft thesis 3.6.3),
+ * so a conflict means that it was elected by members that lost their data. In this case etcd responds with its commit
+ * index, and both sides retry forever.
  */
 function checkLogNotDiverged({ log }: RaftState, { index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
@@ -46,15 +47,18 @@ function checkTermMatches(log: Log, leaderEntry: EntryId): void {
   if (localTerm !== undefined && localTerm !== leaderEntry.term) throw new LogDivergedError(leaderEntry, localTerm);
 }
 
-/** Takes the leader's commit index and answers that it was heard. */
+/** Advances to the leader's commit index and acknowledges the heartbeat. */
 export function handleHeartbeat(raft: RaftState, { from: to, commit, context }: Message): void {
-  // A leader names no more than what this member has acknowledged to it.
+  // A heartbeat's commit index never exceeds the index that this member has acknowledged.
   if (commit > raft.log.lastIndex) throw new LostEntriesError(raft.log.lastIndex, commit);
   raft.log.commitTo(commit);
   send(raft, { type: MessageType.HeartbeatResp, to, context });
 }
 
-/** Takes a snapshot unless the log has what is in it; the answer tells where the log ends. */
+/**
+ * Restores a snapshot unless the log already contains its entries. Responds with the index up to which the log matches
+ * the leader's.
+ */
 export function handleSnapshot(raft: RaftState, { from: to, snapshot }: Message): void {
   const isRestored = snapshot !== undefined && restore(raft, snapshot);
   const index = isRestored ? raft.log.lastIndex : raft.log.committed;
@@ -62,9 +66,9 @@ export function handleSnapshot(raft: RaftState, { from: to, snapshot }: Message)
 }
 
 /**
- * Whether a snapshot that set out in an earlier term may be taken in this one. It holds nothing but committed entries, but
- * our acknowledgement goes to the present leader, who counts it for entries of its own: it has to be known to have them.
- * etcd ignores every such snapshot, and its receiver begins again after each election.
+ * Checks whether a snapshot that was sent in an earlier term may be accepted in this one. The snapshot holds only
+ * committed entries. However, the current leader counts the acknowledgment toward its own log, so it must be known to
+ * have those entries. etcd ignores all such snapshots, so its transfers restart after each election.
  */
 export function isKnownToLeader(raft: RaftState, { from, snapshot }: Message): boolean {
   if (raft.role !== "follower" || raft.leader === NO_NODE || snapshot === undefined) return false;
@@ -81,7 +85,7 @@ function restore(raft: RaftState, snapshot: Snapshot): boolean {
   const members = [...confState.voters, ...confState.learners, ...confState.votersOutgoing];
   if (!members.includes(raft.id)) return false;
   if (raft.log.matches({ index, term })) {
-    // The entries are here; the snapshot proves that they are committed.
+    // The log already has the entries, and the snapshot proves that they are committed.
     raft.log.commitTo(index);
     return false;
   }

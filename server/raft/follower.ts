@@ -8,7 +8,7 @@ import { forward } from "./outbox.ts";
 import type { ProposalResult } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";
 
-/** What a follower does with a message of its term. */
+/** Handles a message of the current term on a follower. */
 export function stepFollower(raft: RaftState, message: Message): ProposalResult {
   if (message.type === MessageType.Prop) return forwardProposal(raft, message);
   handlers[message.type]?.(raft, message);
@@ -33,7 +33,7 @@ const handlers: Handlers = {
   [MessageType.ReadIndex]: forwardToLeader,
   [MessageType.ReadIndexResp]: handleReadIndexResponse,
   [MessageType.ForgetLeader]: (raft) => {
-    // A lease would be worth nothing if its holder could be forgotten.
+    // Lease-based reads are safe only if followers do not forget the leader during its lease.
     if (raft.config.readOnly !== "lease-based") raft.leader = NO_NODE;
   },
 };

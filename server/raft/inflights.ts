@@ -4,8 +4,8 @@ import { assert, must } from "../base/assert.ts";
 const INITIAL_CAPACITY = 8;
 
 /**
- * The append messages that were sent to one follower and not yet acknowledged, each with the index of its
- * last entry and its payload bytes. Bounds what a slow follower can make us hold in flight.
+ * Tracks the unacknowledged append messages to one follower, each with the index of its last entry and its payload
+ * size. It limits how much data can be in flight to a slow follower.
  */
 export class Inflights {
   readonly #maxMessages: number;
@@ -32,12 +32,12 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** Whether nothing more may be sent until something is acknowledged. */
+  /** Whether the window is full, so that further entries must wait for an acknowledgment. */
   get isFull(): boolean {
     return this.#count >= this.#maxMessages || this.#bytes >= this.#maxBytes;
   }
 
-  /** Notes a message that was sent; indexes never go back. */
+  /** Records a sent message. Indexes must not decrease. */
   add(index: Index, bytes: number): void {
     assert(!this.isFull, "no append is sent into a full window");
     if (this.#count === this.#indexes.length) this.#grow();
@@ -48,7 +48,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Forgets every message whose last entry is at or below the acknowledged index. */
+  /** Frees every message whose last entry is at or below the acknowledged index. */
   freeUpTo(index: Index): void {
     while (this.#count > 0 && must(this.#indexes[this.#start]) <= index) {
       this.#bytes -= must(this.#sizes[this.#start]);
@@ -57,14 +57,17 @@ export class Inflights {
     }
   }
 
-  /** Forgets all messages. */
+  /** Frees all messages. */
   reset(): void {
     this.#start = 0;
     this.#count = 0;
     this.#bytes = 0;
   }
 
-  /** Doubles the ring and unrolls it; the maximum may be far larger than what is ever used. */
+  /**
+   * Doubles the ring buffer and moves its contents to the front. It grows on demand, because the limit may be far above
+   * actual use.
+   */
   #grow(): void {
     const capacity = Math.max(INITIAL_CAPACITY, this.#indexes.length * 2);
     const unroll = (ring: readonly number[]) =>

@@ -12,7 +12,7 @@ import { broadcastAppend, broadcastHeartbeat, sendAppend } from "./replication.t
 import { becomeFollower } from "./roles.ts";
 import { continueTransfer, transferTo } from "./transfer.ts";
 
-/** What a leader does with a message of its term. */
+/** Handles a message of the current term on the leader. */
 export function stepLeader(raft: RaftState, message: Message): ProposalResult {
   if (message.type === MessageType.Prop) return propose(raft, message.entries);
   const handler = handlers[message.type];
@@ -31,7 +31,7 @@ const handlers: Handlers = {
   [MessageType.ReadIndex]: handleReadIndex,
 };
 
-/** These concern one member and how far it is. */
+/** Handlers for messages that need the sender's progress. */
 const memberHandlers: {
   readonly [Type in MessageType]?: (raft: RaftState, message: Message, progress: Progress) => void;
 } = {
@@ -49,7 +49,7 @@ const memberHandlers: {
   [MessageType.TransferLeader]: (raft, { from }, progress) => transferTo(raft, from, progress),
 };
 
-/** Steps down if no quorum was heard of since the last check, and begins the next period. */
+/** Steps down if no quorum has been active since the last check, and resets the activity flags for the next check. */
 function checkQuorum(raft: RaftState): void {
   if (!raft.tracker.isQuorumActive) becomeFollower(raft, raft.term, NO_NODE);
   for (const id of raft.tracker.ids) {
@@ -59,8 +59,9 @@ function checkQuorum(raft: RaftState): void {
 }
 
 /**
- * The logs do not agree where the append began. The hint is where they may; where the follower's term there
- * is known, all of our entries of higher terms can be skipped, so that there is one probe a term at most.
+ * Handles an append that was rejected because the logs differ at its preceding entry. The follower's hint is an index
+ * at which they may match. If the hint includes the follower's term, the leader skips its own entries of higher terms,
+ * so that it needs at most one probe per term.
  */
 function handleRejection(raft: RaftState, message: Message, progress: Progress): void {
   const { rejectHint, logTerm } = message;
@@ -72,9 +73,9 @@ function handleRejection(raft: RaftState, message: Message, progress: Progress):
 
 function handleAcknowledgment(raft: RaftState, message: Message, progress: Progress): void {
   const { from, index } = message;
-  // Only a member with another history can have committed more than its leader holds.
+  // Only a member with a diverged history can have committed entries beyond the leader's log.
   if (index > raft.log.lastIndex) return;
-  // A probed follower may acknowledge what is known already: it is found all the same.
+  // A probed follower may acknowledge the known match index again. The probe has still succeeded.
   const hasProgressed = progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe");
   if (!hasProgressed) return;
   advanceState(raft, progress, index);
@@ -84,7 +85,7 @@ function handleAcknowledgment(raft: RaftState, message: Message, progress: Progr
   } else if (from !== raft.id && progress.canBumpCommit(raft.log.committed)) {
     sendAppend(raft, from, { evenIfEmpty: true });
   }
-  // The window has opened: send as much as now fits.
+  // The in-flight window may have free capacity again, so send as much as fits.
   if (from !== raft.id) while (sendAppend(raft, from, { evenIfEmpty: false }));
   continueTransfer(raft, from, progress);
 }
@@ -95,7 +96,8 @@ function advanceState(raft: RaftState, progress: Progress, acked: number): void 
       progress.becomeReplicate();
       break;
     case "snapshot":
-      // Whichever snapshot it was: once the log reaches back to its end, entries can follow.
+      // Replication can resume once the log connects to the follower's match index, regardless of which snapshot it
+      // applied.
       if (progress.match + 1 < raft.log.firstIndex) break;
       progress.becomeProbe();
       progress.becomeReplicate();
@@ -115,10 +117,13 @@ function handleHeartbeatResponse(raft: RaftState, message: Message, progress: Pr
   acknowledgeRead(raft, message);
 }
 
-/** The snapshot was delivered, or failed; either way the follower's next answer decides how to go on. */
+/**
+ * Handles the success or failure of a snapshot transfer. In both cases, appends pause until the follower's next
+ * response.
+ */
 function handleSnapshotStatus(_raft: RaftState, { reject }: Message, progress: Progress): void {
   if (progress.state !== "snapshot") return;
-  if (reject) progress.pendingSnapshot = 0; // before the probe, which would else begin after the snapshot
+  if (reject) progress.pendingSnapshot = 0; // must come first, or probing would start after the snapshot's index
   progress.becomeProbe();
   progress.isFlowPaused = true;
 }

@@ -2,7 +2,7 @@ import { must } from "../base/assert.ts";
 import { entrySize } from "../proto/raft-codec.ts";
 import type { Entry } from "../proto/raft-message.ts";
 
-/** The longest prefix within `maxSize` wire bytes, but never less than one entry. */
+/** Returns the longest prefix whose encoded size is at most `maxSize`, but at least one entry. */
 export function limitEntries(entries: readonly Entry[], maxSize: number): readonly Entry[] {
   if (maxSize === Infinity || entries.length <= 1) return entries;
   let size = entrySize(must(entries[0]));
@@ -13,14 +13,14 @@ export function limitEntries(entries: readonly Entry[], maxSize: number): readon
   return entries;
 }
 
-/** Wire bytes of the entries. */
+/** Returns the total encoded size of the entries. */
 export function entriesSize(entries: readonly Entry[]): number {
   let size = 0;
   for (const entry of entries) size += entrySize(entry);
   return size;
 }
 
-/** Bytes of the entries' data alone: empty ones, as a new leader appends, count nothing. */
+/** Returns the total size of the entries' data. Empty entries, such as a new leader's first, count as zero. */
 export function payloadSize(entries: readonly Entry[]): number {
   let size = 0;
   for (const entry of entries) size += entry.data?.length ?? 0;

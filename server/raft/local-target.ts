@@ -1,13 +1,13 @@
 import type { NodeId } from "../base/ids.ts";
 import { MessageType } from "../proto/raft-message.ts";
 
-/** Addressee of the messages that ask for a write to the log, snapshot and hard state. */
+/** The recipient of messages that request a write of entries, a snapshot or the hard state. */
 export const LOCAL_APPEND_TARGET: NodeId = 0xffff_ffff_ffff_ffffn;
 
-/** Addressee of the messages that ask for committed entries to be applied. */
+/** The recipient of messages that carry committed entries to apply. */
 export const LOCAL_APPLY_TARGET: NodeId = 0xffff_ffff_ffff_fffen;
 
-/** Whether an id stands for a part of this process and not for a member. */
+/** Checks whether an ID is one of the local targets instead of a member. */
 export function isLocalTarget(id: NodeId): boolean {
   return id === LOCAL_APPEND_TARGET || id === LOCAL_APPLY_TARGET;
 }
@@ -35,12 +35,12 @@ const responseTypes: ReadonlySet<MessageType> = new Set([
   MessageType.StorageApplyResp,
 ]);
 
-/** Whether such a message never travels between members. */
+/** Checks whether messages of this type are local, meaning that they are never sent between members. */
 export function isLocalMessage(type: MessageType): boolean {
   return localTypes.has(type);
 }
 
-/** Whether such a message answers another. */
+/** Checks whether messages of this type are responses. */
 export function isResponseMessage(type: MessageType): boolean {
   return responseTypes.has(type);
 }

@@ -3,8 +3,8 @@ import type { Term } from "../base/ids.ts";
 import type { EntryId } from "./log.ts";
 
 /**
- * The leader has another entry where this member has a committed one: a quorum without it has lost what was acknowledged. It
- * may be the only one that still holds that.
+ * Thrown when the leader's log conflicts with an entry that this member has committed. A quorum of other members has
+ * lost acknowledged writes, and this member may hold the only remaining copy.
  */
 export class LogDivergedError extends ExplainedError {
   override readonly name = "OtherHistoryError";

@@ -6,27 +6,35 @@ import { entriesSize, limitEntries } from "./limit-entries.ts";
 import type { Storage } from "./storage.ts";
 import { Unstable } from "./unstable.ts";
 
-/** The position and term of an entry: two logs that agree on it agree on everything before (Raft thesis 3.5). */
+/** The index and term of an entry. Two logs that match at an entry also match at all earlier ones (Raft thesis 3.5). */
 export interface EntryId {
   readonly index: Index;
   readonly term: Term;
 }
 
-/** Whether a log that ends with one entry is at least as up to date as one that ends with another (Raft thesis 3.6.1). */
+/**
+ * Checks whether a log that ends at `end` is at least as up to date as one that ends at `other` (Raft thesis 3.6.1).
+ */
 export function isUpToDate(end: EntryId, other: EntryId): boolean {
   return end.term > other.term || (end.term === other.term && end.index >= other.index);
 }
 
-/** The replicated log: what storage holds, then what is unstable, and how far it is committed and applied. */
+/** The replicated log: the entries in storage followed by the unstable ones, with the commit and applied indexes. */
 export class Log {
   readonly #storage: Storage;
   readonly #unstable: Unstable;
   readonly #window: ApplyWindow;
   #committed: Index;
-  /** The last slice for sending: followers that keep pace are all sent the same one, read and measured once. */
+  /**
+   * The slice that was last read for sending. Up-to-date followers all get the same slice, so it is read and measured
+   * only once.
+   */
   #cachedSlice: { readonly lo: Index; readonly hi: Index; readonly entries: readonly Entry[] } | undefined;
 
-  /** `maxApplyingSize` bounds the wire bytes of entries that were handed out and not yet applied. */
+  /**
+   * `maxApplyingSize` limits the encoded size of the entries that were delivered to the application but not yet
+   * applied.
+   */
   constructor(storage: Storage, maxApplyingSize: number) {
     this.#storage = storage;
     this.#unstable = new Unstable(storage.lastIndex() + 1);
@@ -38,7 +46,7 @@ export class Log {
     return this.#committed;
   }
 
-  /** Up to here the application has applied. */
+  /** The last index that the application has applied. */
   get applied(): Index {
     return this.#window.applied;
   }
@@ -56,12 +64,12 @@ export class Log {
     return { index, term: must(this.term(index), "the last entry has a term") };
   }
 
-  /** Entries or a snapshot that storage may not hold yet, being written or not. */
+  /** Whether there are entries that storage may not hold yet, including those being written. */
   get hasUnstableEntries(): boolean {
     return this.#unstable.hasEntries;
   }
 
-  /** A received snapshot that is not yet written: until then nothing is applied and no election is started. */
+  /** Whether a received snapshot is not yet written. Until it is, no entries are applied and no campaign starts. */
   get hasUnstableSnapshot(): boolean {
     return this.#unstable.snapshot !== undefined;
   }
@@ -70,7 +78,7 @@ export class Log {
     return this.#unstable.hasNextEntries;
   }
 
-  /** The term of an entry; undefined if it is compacted or not there. */
+  /** Returns the term of an entry, or undefined if it is compacted or does not exist. */
   term(index: Index): Term | undefined {
     const unstable = this.#unstable.term(index);
     if (unstable !== undefined) return unstable;
@@ -82,14 +90,17 @@ export class Log {
     return this.term(index) === term;
   }
 
-  /** Whether a log that ends with `theirs` holds everything that ours may have committed (Raft thesis 3.6.1). */
+  /**
+   * Checks whether a log that ends at `otherLast` is at least as up to date as this one, and so holds all of its
+   * committed entries (Raft thesis 3.6.1).
+   */
   isUpToDate(otherLast: EntryId): boolean {
     return isUpToDate(otherLast, this.lastEntryId);
   }
 
   /**
-   * Adds a leader's entries after `previous`; false if our log does not have that entry. Entries that are
-   * there already stay, the first that differs is replaced with all that follow.
+   * Appends a leader's entries after `previous`. Returns false if the log does not contain `previous`. Matching entries
+   * are kept. The first conflicting entry and all later ones are replaced.
    */
   maybeAppend(previous: EntryId, entries: readonly Entry[], leaderCommit: Index): boolean {
     if (!this.matches(previous)) return false;
@@ -111,8 +122,9 @@ export class Log {
   }
 
   /**
-   * Where this log may still agree with another of which one entry is known: the highest index at or below the
-   * given one whose term is not above the given term. The term is 0 if we do not know ours there.
+   * Finds the last entry at which this log may match another log, given one entry of that log. This is the highest
+   * index at or below `index` whose term is at most `term`. The returned term is 0 if the local term at that index is
+   * unknown.
    */
   findConflictByTerm(index: Index, term: Term): EntryId {
     for (let probeIndex = index; probeIndex > 0; probeIndex--) {
@@ -123,27 +135,32 @@ export class Log {
     return { index: 0, term: 0 };
   }
 
-  /** Raises the commit index; it never falls. */
+  /** Advances the commit index. It never decreases. */
   commitTo(index: Index): void {
     if (index <= this.#committed) return;
     assert(index <= this.lastIndex, "only entries that are there are committed; was the log truncated or lost?");
     this.#committed = index;
   }
 
-  /** Commits up to an index that a quorum has, if its entry is of this term (Raft thesis 3.6.2). */
+  /** Commits up to an index that a quorum has stored, if the entry there has the given term (Raft thesis 3.6.2). */
   maybeCommit(entryId: EntryId): boolean {
     if (entryId.term === 0 || entryId.index <= this.#committed || !this.matches(entryId)) return false;
     this.commitTo(entryId.index);
     return true;
   }
 
-  /** The application has applied up to an index, entries of so many wire bytes. */
+  /**
+   * Records that the application has applied up to `index`. `size` is the encoded size of the newly applied entries.
+   */
   appliedTo(index: Index, size: number): void {
     assert(index <= this.#committed && index >= this.applied, "what is applied is committed and never goes back");
     this.#window.appliedTo(index, size);
   }
 
-  /** The entries that may be applied now. Unstable ones are allowed only where the write precedes the applying. */
+  /**
+   * Returns the entries that are ready to apply. `allowUnstable` is valid only if the caller writes entries before it
+   * applies them.
+   */
   nextCommittedEntries(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommittedEntries(allowUnstable)) return [];
     const entries = this.slice(
@@ -159,7 +176,7 @@ export class Log {
     return this.#window.applying < this.#maxAppliable(allowUnstable);
   }
 
-  /** These committed entries have been handed out. */
+  /** Records that these committed entries were delivered to the application. */
   acceptApplying(entries: readonly Entry[], allowUnstable: boolean): void {
     const last = must(entries.at(-1), "something is applied").index;
     assert(last <= this.#committed, "what is applied is committed");
@@ -174,34 +191,34 @@ export class Log {
     return this.#unstable.nextSnapshot();
   }
 
-  /** Everything unstable has been handed out for writing. */
+  /** Marks the unstable entries and snapshot as being written. */
   acceptUnstable(): void {
     this.#unstable.acceptInProgress();
   }
 
-  /** Storage holds everything up to this entry. */
+  /** Records that storage holds all entries up to this one. */
   stableTo({ index, term }: EntryId): void {
     this.#unstable.stableTo(index, term);
   }
 
-  /** Storage holds the snapshot at this index. */
+  /** Records that storage holds the snapshot at this index. */
   stableSnapshotTo(index: Index): void {
     this.#unstable.stableSnapshotTo(index);
   }
 
-  /** The snapshot to send; undefined if there is none at the moment. */
+  /** Returns the snapshot to send, or undefined if none is available yet. */
   snapshot(): Snapshot | undefined {
     return this.#unstable.snapshot ?? this.#storage.snapshot();
   }
 
-  /** Starts over from a snapshot that was received. */
+  /** Resets the log to a received snapshot. */
   restore(snapshot: Snapshot): void {
     this.#cachedSlice = undefined;
     this.#committed = snapshot.metadata.index;
     this.#unstable.restore(snapshot);
   }
 
-  /** The entries from an index on, within `maxSize` wire bytes; undefined if that index has been compacted. */
+  /** Returns the entries from `index` on, limited to `maxSize` encoded bytes, or undefined if `index` is compacted. */
   entriesFrom(index: Index, maxSize: number): readonly Entry[] | undefined {
     const hi = this.lastIndex + 1;
     if (index >= hi) return [];
@@ -212,7 +229,7 @@ export class Log {
     return entries;
   }
 
-  /** The entries in [lo, hi), within `maxSize` wire bytes; undefined if lo has been compacted. */
+  /** Returns the entries in [lo, hi), limited to `maxSize` encoded bytes, or undefined if `lo` is compacted. */
   slice(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
     assert(lo <= hi && hi <= this.lastIndex + 1, "a slice lies within the log");
     if (lo < this.firstIndex) return undefined;
@@ -226,7 +243,8 @@ export class Log {
     const remainingBytes = maxSize - entriesSize(stored);
     if (remainingBytes <= 0) return stored;
     const unstable = limitEntries(this.#unstable.slice(offset, hi), remainingBytes);
-    // One entry is returned whatever its size; here we have entries already, so an oversized one can wait.
+    // limitEntries returns one entry regardless of its size. The result is already non-empty, so leave an oversized one
+    // out.
     if (unstable.length === 1 && entriesSize(unstable) > remainingBytes) return stored;
     return [...stored, ...unstable];
   }

@@ -2,8 +2,8 @@ import { ExplainedError } from "../base/explained-error.ts";
 import type { Index } from "../base/ids.ts";
 
 /**
- * The leader knows that this member had entries which its log does not hold any more. It cannot go on: with what it had
- * acknowledged, entries may have been committed, and its vote could lose them.
+ * Thrown when this member's log lacks entries that it has acknowledged to the leader. The member cannot continue: its
+ * acknowledgment may have committed those entries, and its vote could elect a leader that lacks them.
  */
 export class LostEntriesError extends ExplainedError {
   override readonly name = "LostEntriesError";

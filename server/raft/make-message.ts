@@ -2,14 +2,14 @@ import { NO_NODE } from "../base/ids.ts";
 import type { Message, MessageType } from "../proto/raft-message.ts";
 import type { NodeId } from "../base/ids.ts";
 
-/** The fields of a message that are not empty. */
+/** The fields to set in a message. The others get their zero values. */
 export type MessageFields = { readonly type: MessageType; readonly to: NodeId } & {
   readonly [Field in keyof Message]?: Message[Field] | undefined;
 };
 
 const EMPTY: readonly never[] = [];
 
-/** A message with every field in place, always in the same order: the engine then knows one shape of them. */
+/** Creates a message with all fields in a fixed order, so that V8 sees a single object shape. */
 export function makeMessage(fields: MessageFields): Message {
   return {
     type: fields.type,

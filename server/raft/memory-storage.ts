@@ -7,19 +7,19 @@ import { limitEntries } from "./limit-entries.ts";
 import { PackedEntries } from "./packed-entries.ts";
 import type { Storage } from "./storage.ts";
 
-/** A Storage in memory: the whole storage in tests, the readable tail of the log beside a WAL. */
+/** An in-memory Storage. Tests use it alone. Together with a WAL, it holds the readable tail of the log. */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: NO_NODE, commit: 0 };
   #snapshot: Snapshot = {
     data: undefined,
     metadata: { confState: confStateOf(emptyConfiguration), index: 0, term: 0 },
   };
-  /** The entry before the first: where the log was compacted. */
+  /** The last compacted entry, which precedes the first available one. */
   #base: { readonly index: Index; readonly term: Term } = { index: 0, term: 0 };
-  /** What follows the base, up to `packedIndex`. */
+  /** The entries after `#base`, up to `#packedIndex`. */
   readonly #packed = new PackedEntries();
   #packedIndex: Index = 0;
-  /** What follows that. */
+  /** The entries after `#packedIndex`. */
   #entries: Entry[] = [];
 
   initialState(): { readonly hardState: HardState; readonly confState: ConfState } {
@@ -42,7 +42,7 @@ export class MemoryStorage implements Storage {
     return index === this.#base.index ? this.#base.term : undefined;
   }
 
-  /** Bytes of the data of an entry that is here. */
+  /** Returns the data size of an entry, which must be in this storage. */
   dataBytes(index: Index): number {
     if (index <= this.#packedIndex) return this.#packed.dataBytes(index);
     return must(this.#entries[index - this.#packedIndex - 1]).data?.length ?? 0;
@@ -64,7 +64,10 @@ export class MemoryStorage implements Storage {
     this.#hardState = hardState;
   }
 
-  /** Adds entries, replacing whatever was stored from their first index on; compacted and packed ones are left out. */
+  /**
+   * Appends entries, replacing any stored ones from their first index on. Skips indexes that are already compacted or
+   * packed.
+   */
   append(entries: readonly Entry[]): void {
     const newEntries = entries.filter((entry) => entry.index > this.#packedIndex);
     const first = newEntries[0];
@@ -75,7 +78,9 @@ export class MemoryStorage implements Storage {
     for (const entry of newEntries) this.#entries.push(entry);
   }
 
-  /** The entries up to an index are applied: they will not change, and will seldom be read. */
+  /**
+   * Moves the entries up to `index` into packed pages. They must be applied, so they never change and are rarely read.
+   */
   pack(index: Index): void {
     const count = Math.min(index - this.#packedIndex, this.#entries.length);
     if (count <= 0) return;
@@ -84,7 +89,7 @@ export class MemoryStorage implements Storage {
     this.#packedIndex += count;
   }
 
-  /** Starts over from a snapshot; false if what is there is as new. */
+  /** Resets the storage to a snapshot. Returns false if the existing snapshot is at least as recent. */
   applySnapshot(snapshot: Snapshot): boolean {
     const { index, term } = snapshot.metadata;
     if (this.#snapshot.metadata.index >= index) return false;
@@ -96,7 +101,7 @@ export class MemoryStorage implements Storage {
     return true;
   }
 
-  /** Makes the snapshot at an index of the log; false if what is there is as new. */
+  /** Creates a snapshot at an index of the log. Returns false if the existing snapshot is at least as recent. */
   createSnapshot(index: Index, confState: ConfState, data: Uint8Array | undefined): boolean {
     if (index <= this.#snapshot.metadata.index) return false;
     const term = must(this.term(index), "a snapshot is made at an index of the log");
@@ -105,7 +110,7 @@ export class MemoryStorage implements Storage {
     return true;
   }
 
-  /** Lets go of the entries up to an index, which must have been applied. */
+  /** Discards the entries up to `index`, which must have been applied. */
   compact(index: Index): void {
     if (index <= this.#base.index) return;
     const term = must(this.term(index), "only entries that are there are compacted");

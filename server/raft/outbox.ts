@@ -8,9 +8,9 @@ import type { MessageFields } from "./make-message.ts";
 import type { RaftState } from "./raft-state.ts";
 
 /**
- * Queues a message in this member's name and, unless one is given, of its term. Votes and acknowledgements
- * are promises about what is on disk (Raft thesis 3.8): they wait until all that is unstable now is written.
- * Rejections wait too, for they may rest on the same unwritten state.
+ * Queues a message from this member. The term defaults to the current one. Votes and acknowledgments depend on durable
+ * state (Raft thesis 3.8), so they wait until all currently unstable state is written. Rejections wait too, because
+ * they may depend on the same state.
  */
 export function send(raft: RaftState, fields: MessageFields): void {
   const message = makeMessage({ ...fields, from: raft.id, term: fields.term ?? raft.term });
@@ -22,7 +22,7 @@ export function send(raft: RaftState, fields: MessageFields): void {
   raft.messages.push(message);
 }
 
-/** Passes a request on to the leader, in the name of who made it. Proposals and reads have no term. */
+/** Forwards a request to the leader and keeps its original sender. Proposals and reads carry no term. */
 export function forward(raft: RaftState, message: Message, to: NodeId): void {
   const from = message.from === NO_NODE ? raft.id : message.from;
   const term = message.type === MessageType.TransferLeader ? raft.term : 0;

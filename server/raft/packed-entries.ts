@@ -6,14 +6,15 @@ import { EntryType, type Entry } from "../proto/raft-message.ts";
 
 const PAGE_ENTRIES = 512;
 const PAGE_BYTES = 64 * 1024;
-/** Larger data has memory of its own already, and stays there. */
+/** Larger data already has its own allocation, so it is not copied. */
 const MAX_COPIED_BYTES = PAGE_BYTES / 8;
-/** Pages that wait to be used again: 4 MiB, about what one compaction of small entries frees. */
+/** The limit on pages kept for reuse. It amounts to 4 MiB, about what one compaction of small entries frees. */
 const MAX_SPARE_PAGES = 64;
 
 /**
- * Consecutive entries, copied into pages that are used again. The log keeps thousands of entries for slow followers and seldom reads
- * one. As objects they would all reach the old generation, and bring on a full collection every few thousand writes.
+ * Stores consecutive entries in reusable pages. The log keeps thousands of entries for slow followers and rarely reads
+ * them. As separate objects, they would all reach V8's old generation and cause a full garbage collection every few
+ * thousand writes.
  */
 export class PackedEntries {
   readonly #pages: Page[] = [];
@@ -28,17 +29,20 @@ export class PackedEntries {
     this.#pages.push(page);
   }
 
-  /** Of an entry that is here. */
+  /** Returns the term of a stored entry. */
   term(index: Index): Term {
     return this.#pageOf(index).term(index);
   }
 
-  /** Of an entry that is here. */
+  /** Returns the data size of a stored entry. */
   dataBytes(index: Index): number {
     return this.#pageOf(index).dataBytes(index);
   }
 
-  /** Copies of the entries from `lo` to before `hi`. They end with the first one that exceeds `maxSize` wire bytes. */
+  /**
+   * Returns copies of the entries in [lo, hi). The result ends with the first entry that takes the encoded size above
+   * `maxSize`.
+   */
   entries(lo: Index, hi: Index, maxSize: number): Entry[] {
     const entries: Entry[] = [];
     let size = 0;
@@ -54,7 +58,7 @@ export class PackedEntries {
     return entries;
   }
 
-  /** Lets go of the entries up to an index. */
+  /** Discards the entries up to `index`. */
   dropUpTo(index: Index): void {
     const firstRetained = this.#pages.findIndex(({ end }) => end > index + 1);
     for (const page of this.#pages.splice(0, firstRetained < 0 ? Infinity : firstRetained)) {
@@ -67,7 +71,7 @@ export class PackedEntries {
   #pageOf(index: Index): Page {
     const pages = this.#pages;
     let high = pages.length - 1;
-    // Most questions are about the last one.
+    // Most lookups are for the last page.
     let low = must(pages[high]).first <= index ? high : 0;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
@@ -82,18 +86,18 @@ class Page {
   first: Index = 0;
   #count = 0;
   readonly #terms = new Float64Array(PAGE_ENTRIES);
-  /** Where each entry's data begins, and where the last one's ends. */
+  /** The start offset of each entry's data, followed by the end offset of the last. */
   readonly #starts = new Uint32Array(PAGE_ENTRIES + 1);
   readonly #bytes = new Uint8Array(PAGE_BYTES);
-  /** Entries that are kept as they are. */
+  /** Entries that are kept as objects instead of being copied into the page. */
   readonly #uncopiedEntries = new Map<Index, Entry>();
 
-  /** The index after its last entry. */
+  /** The index after the page's last entry. */
   get end(): Index {
     return this.first + this.#count;
   }
 
-  /** False: there is no room. An empty page has room for any entry. */
+  /** Adds an entry, or returns false if it does not fit. Any entry fits in an empty page. */
   add(entry: Entry): boolean {
     const { type, data } = entry;
     const isCopied = type === EntryType.Normal && data !== undefined && data.length <= MAX_COPIED_BYTES;
@@ -115,7 +119,9 @@ class Page {
     return this.#uncopiedEntries.get(index)?.data?.length ?? this.#start(index + 1) - this.#start(index);
   }
 
-  /** In memory of their own: the page may be used again while they are on their way. */
+  /**
+   * Returns the entries in [lo, hi). Their data is copied, because the page may be reused while they are being sent.
+   */
   entries(lo: Index, hi: Index): Entry[] {
     const from = this.#start(lo);
     const bytes = this.#bytes.slice(from, this.#start(hi));
@@ -126,7 +132,7 @@ class Page {
     });
   }
 
-  /** Frees large entries at once, however long the rest of the page stays. */
+  /** Releases the uncopied entries up to `index`, so that large ones are freed even if the page stays in use. */
   releaseUpTo(index: Index): void {
     for (const key of this.#uncopiedEntries.keys()) if (key <= index) this.#uncopiedEntries.delete(key);
   }

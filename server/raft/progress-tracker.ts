@@ -9,13 +9,13 @@ import { jointCommittedIndex, jointVoteResult, jointVoters } from "./quorum-join
 import type { VoteResult } from "./quorum-majority.ts";
 import { sortedIds } from "./sorted-ids.ts";
 
-/** How much may be in flight to one follower. */
+/** The limits on unacknowledged appends to one follower. */
 export interface InflightLimits {
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
 }
 
-/** The active configuration with what is known about everyone in it: progress and votes. */
+/** Tracks the active configuration, and the progress and vote of each member. */
 export class ProgressTracker {
   readonly #limits: InflightLimits;
   #configuration: Configuration = emptyConfiguration;
@@ -33,17 +33,17 @@ export class ProgressTracker {
     return this.#configuration;
   }
 
-  /** Everyone who is tracked, in ascending order. */
+  /** The IDs of all tracked members, in ascending order. */
   get ids(): readonly NodeId[] {
     return this.#ids;
   }
 
-  /** The voters of both halves, in ascending order. */
+  /** The incoming and outgoing voters, in ascending order. */
   get voters(): readonly NodeId[] {
     return this.#voters;
   }
 
-  /** The configuration and progress together, as a change needs them. */
+  /** The configuration and progress, as input for a membership change. */
   get members(): Members {
     return { configuration: this.#configuration, progress: this.#progress };
   }
@@ -52,17 +52,17 @@ export class ProgressTracker {
     return confStateOf(this.#configuration);
   }
 
-  /** Whether the only voter decides alone. */
+  /** Whether the configuration has a single voter and is not joint. */
   get isSingleton(): boolean {
     return this.#configuration.incoming.size === 1 && this.#configuration.outgoing.size === 0;
   }
 
-  /** The highest index that a quorum has. */
+  /** The highest index that a quorum has acknowledged. */
   get committedIndex(): Index {
     return jointCommittedIndex(this.#configuration, this.#acked);
   }
 
-  /** Whether a quorum has been heard of since the last check. */
+  /** Whether a quorum has been active since the last check. */
   get isQuorumActive(): boolean {
     const isActiveById = new Map<NodeId, boolean>();
     for (const [id, progress] of this.#progress)
@@ -74,17 +74,17 @@ export class ProgressTracker {
     return this.#progress.get(id);
   }
 
-  /** Whether a member votes in either half. */
+  /** Checks whether a member is an incoming or outgoing voter. */
   isVoter(id: NodeId): boolean {
     return this.#configuration.incoming.has(id) || this.#configuration.outgoing.has(id);
   }
 
-  /** What the progress of a new member is made from. */
+  /** Returns the values that initialize a new member's progress. */
   newMemberOptions(lastIndex: Index): NewMemberOptions {
     return { lastIndex, ...this.#limits };
   }
 
-  /** Takes another configuration. */
+  /** Replaces the configuration and progress. */
   setMembers({ configuration, progress }: Members): void {
     this.#configuration = configuration;
     this.#progress = progress;
@@ -92,7 +92,7 @@ export class ProgressTracker {
     this.#voters = sortedIds(jointVoters(configuration));
   }
 
-  /** Forgets what is known about the followers: a new term begins. */
+  /** Resets the progress of all members, for a new term or role. */
   resetProgress(self: NodeId, lastIndex: Index): void {
     const progress = new Map<NodeId, Progress>();
     for (const [id, { isLearner }] of this.#progress) {
@@ -103,22 +103,22 @@ export class ProgressTracker {
     this.#progress = progress;
   }
 
-  /** Begins another count. */
+  /** Clears the votes for a new election. */
   resetVotes(): void {
     this.#votes = new Map();
   }
 
-  /** Notes an answer; only a member's first one counts. */
+  /** Records a vote. Only a member's first response counts. */
   recordVote(id: NodeId, isGranted: boolean): void {
     if (!this.#votes.has(id)) this.#votes.set(id, isGranted);
   }
 
-  /** The outcome so far. */
+  /** The result of the votes recorded so far. */
   get voteResult(): VoteResult {
     return jointVoteResult(this.#configuration, this.#votes);
   }
 
-  /** The outcome of an acknowledgement round, where silence is not yet a no. */
+  /** Returns whether the acknowledgments form a quorum. A missing one counts as pending, not as a rejection. */
   ackResult(acks: ReadonlyMap<NodeId, boolean>): VoteResult {
     return jointVoteResult(this.#configuration, acks);
   }

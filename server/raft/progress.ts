@@ -3,12 +3,12 @@ import type { Index } from "../base/ids.ts";
 import type { Inflights } from "./inflights.ts";
 
 /**
- * How the leader treats a follower: "probe" looks for the place where the logs agree, one message per
- * heartbeat; "replicate" streams optimistically; "snapshot" waits until a snapshot has arrived.
+ * How the leader replicates to a follower. "probe" searches for the index at which the logs match, with one message per
+ * heartbeat. "replicate" streams entries optimistically. "snapshot" waits until a snapshot has arrived.
  */
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
-/** What a Progress starts from. */
+/** The initial values of a Progress. */
 export interface ProgressInit {
   readonly match: Index;
   readonly next: Index;
@@ -17,18 +17,20 @@ export interface ProgressInit {
   readonly inflights: Inflights;
 }
 
-/** A follower as the leader sees it. Invariant: match < next. */
+/** The leader's view of a follower. Invariant: match < next. */
 export class Progress {
-  /** Up to here the follower's log is known to equal the leader's. */
+  /** The highest index at which the follower's log is known to match the leader's. */
   match: Index;
   /** The next entry to send; those between match and next are in flight. */
   next: Index;
   state: ProgressState = "probe";
   /** Index of the snapshot that was sent; 0 unless the state is "snapshot". */
   pendingSnapshot: Index = 0;
-  /** Heard of since the last quorum check; always true for the leader itself. */
+  /** Whether the follower has responded since the last quorum check. Always true for the leader itself. */
   isRecentlyActive: boolean;
-  /** Appends are held back until the next heartbeat response (a probe is out, or the window is full). */
+  /**
+   * Whether appends are paused until the next heartbeat response, because a probe is in flight or the window is full.
+   */
   isFlowPaused = false;
   isLearner: boolean;
   readonly inflights: Inflights;
@@ -43,7 +45,10 @@ export class Progress {
     this.inflights = initial.inflights;
   }
 
-  /** A copy for a configuration that may be refused; the window is shared, a refused copy never uses it. */
+  /**
+   * Returns a copy for a configuration change that may be rejected. It shares `inflights`, which a rejected copy never
+   * uses.
+   */
   clone(): Progress {
     const copy = new Progress(this);
     copy.state = this.state;
@@ -53,7 +58,7 @@ export class Progress {
     return copy;
   }
 
-  /** Whether nothing may be sent for now. */
+  /** Whether appends to this follower are paused. */
   get isPaused(): boolean {
     return this.state === "snapshot" || this.isFlowPaused;
   }
@@ -66,7 +71,7 @@ export class Progress {
     this.#regressCommit();
   }
 
-  /** Nothing is known of the follower's log any more. */
+  /** Discards all knowledge of the follower's log and returns to probing. */
   resetToUnknown(): void {
     this.match = 0;
     this.#reset("probe");
@@ -88,7 +93,7 @@ export class Progress {
     this.#sentCommit = index;
   }
 
-  /** Accounts for an append message with so many entries and payload bytes. */
+  /** Records a sent append message with `count` entries and `bytes` of payload. */
   sentEntries(count: number, bytes: number): void {
     switch (this.state) {
       case "replicate":
@@ -114,12 +119,12 @@ export class Progress {
     return index > this.#sentCommit && this.#sentCommit < this.next - 1;
   }
 
-  /** Accounts for a commit index that was sent. */
+  /** Records a commit index that was sent. */
   sentCommit(index: Index): void {
     this.#sentCommit = index;
   }
 
-  /** Takes an acknowledgement; false if it is an outdated one. */
+  /** Handles an acknowledgment. Returns false if it is stale. */
   maybeUpdate(acked: Index): boolean {
     if (acked <= this.match) return false;
     this.match = acked;
@@ -128,7 +133,10 @@ export class Progress {
     return true;
   }
 
-  /** Takes the rejection of the append after `rejected`, with the follower's hint; false if it is outdated. */
+  /**
+   * Handles the rejection of the append that follows index `rejected`, using the follower's hint. Returns false if the
+   * rejection is stale.
+   */
   maybeDecreaseTo(rejected: Index, matchHint: Index): boolean {
     if (this.state === "replicate") {
       if (rejected <= this.match) return false;
@@ -136,7 +144,7 @@ export class Progress {
       this.#regressCommit();
       return true;
     }
-    // Outside of replication one append is out at a time: any other rejection is a late or doubled one.
+    // Outside the "replicate" state only one append is in flight, so any other rejection is late or a duplicate.
     if (this.next - 1 !== rejected) return false;
     this.next = Math.max(Math.min(rejected, matchHint + 1), this.match + 1);
     this.#regressCommit();

@@ -8,10 +8,12 @@ import { appendAsLeader, emptyEntry } from "./leader-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { broadcastAppend } from "./replication.ts";
 
-/** Whether a proposal went into the leader's log (or on its way there), or has to be made again. */
+/**
+ * Whether a proposal was appended to the leader's log or forwarded to the leader, or was dropped and must be retried.
+ */
 export type ProposalResult = "accepted" | "dropped";
 
-/** Appends proposals at the leader and sends them to everyone. */
+/** Appends proposals to the leader's log and broadcasts them. */
 export function propose(raft: RaftState, entries: readonly Entry[]): ProposalResult {
   assert(entries.length > 0, "something is proposed");
   const isMember = raft.tracker.get(raft.id) !== undefined;
@@ -22,7 +24,7 @@ export function propose(raft: RaftState, entries: readonly Entry[]): ProposalRes
   return "accepted";
 }
 
-/** Whether nothing among the entries is a membership change that is not possible now. */
+/** Checks whether every membership change among the entries is currently allowed. */
 export function areConfChangesAllowed(raft: RaftState, entries: readonly Entry[]): boolean {
   if (raft.config.disableConfChangeValidation) return true;
   return entries.every((entry) => {
@@ -31,7 +33,7 @@ export function areConfChangesAllowed(raft: RaftState, entries: readonly Entry[]
   });
 }
 
-/** A membership change that is not possible now becomes an empty entry, and its proposer waits in vain. */
+/** Replaces a membership change that is not currently allowed with an empty entry. The proposer is not notified. */
 function checkConfChange(raft: RaftState, entry: Entry, index: number): Entry {
   const change = confChangeOfEntry(entry);
   if (change === undefined) return entry;
@@ -42,7 +44,7 @@ function checkConfChange(raft: RaftState, entry: Entry, index: number): Entry {
 
 function isConfChangeAllowed(raft: RaftState, change: AnyConfChange): boolean {
   const isPending = raft.pendingConfIndex > raft.log.applied;
-  // A proposal counts as leaving when it names nobody, whatever it says about the transition.
+  // A proposal without changes counts as leaving the joint configuration, regardless of its transition.
   const isLeavingJoint = asConfChangeV2(change).changes.length === 0;
   return !isPending && isJoint(raft.tracker.configuration) === isLeavingJoint;
 }

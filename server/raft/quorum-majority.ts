@@ -4,15 +4,15 @@ import { must } from "../base/assert.ts";
 /** Members that decide by majority. */
 export type MajorityConfig = ReadonlySet<NodeId>;
 
-/** What is known of a vote: it is won or lost as soon as no missing answer can change it. */
+/** The result of a vote. It is pending until the missing votes cannot change the outcome. */
 export type VoteResult = "pending" | "lost" | "won";
 
-/** The last index that a voter has acknowledged, undefined if it has not been heard of. */
+/** Returns the last index that a voter has acknowledged, or undefined if there is none. */
 export type AckedIndex = (id: NodeId) => Index | undefined;
 
 /**
- * The highest index that a majority of voters has acknowledged. No voters at all agree to everything
- * (infinity), so that half of a joint configuration may be empty.
+ * Returns the highest index that a majority of voters has acknowledged. An empty voter set returns infinity, so that
+ * one half of a joint configuration may be empty.
  */
 export function majorityCommittedIndex(voters: MajorityConfig, acked: AckedIndex): Index {
   if (voters.size === 0) return Infinity;
@@ -21,7 +21,7 @@ export function majorityCommittedIndex(voters: MajorityConfig, acked: AckedIndex
   return must(descending[Math.floor(voters.size / 2)]);
 }
 
-/** Insertion beats a general sort for the handful of voters that a cluster has. */
+/** Inserts an index in descending order. Insertion sort is faster than a general sort for a cluster's few voters. */
 function insertDescending(indexes: Index[], index: Index): void {
   let position = indexes.length;
   indexes.push(index);
@@ -33,7 +33,7 @@ function insertDescending(indexes: Index[], index: Index): void {
   indexes[position] = index;
 }
 
-/** Counts the votes; no voters at all have always agreed. */
+/** Counts the votes. An empty voter set always wins. */
 export function majorityVoteResult(voters: MajorityConfig, votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   if (voters.size === 0) return "won";
   let granted = 0;

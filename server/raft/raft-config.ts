@@ -5,45 +5,50 @@ import type { Random } from "../base/prng.ts";
 import { isLocalTarget } from "./local-target.ts";
 import type { Storage } from "./storage.ts";
 
-/** How a linearizable read is confirmed: by asking a quorum, or by trusting the leader's lease and all clocks. */
+/** How a linearizable read is confirmed: by a quorum, or by the leader's lease, which relies on bounded clock drift. */
 export type ReadOnlyOption = "safe" | "lease-based";
 
-/** What a member runs with. Sizes are in bytes; `Infinity` means no limit. */
+/** A member's Raft settings. Sizes are in bytes, and `Infinity` means no limit. */
 export interface RaftConfig {
   readonly id: NodeId;
-  /** Ticks without a leader until an election, at least; at most one less than twice as many. */
+  /** The minimum election timeout. The actual timeout is random, in [electionTicks, 2 * electionTicks). */
   readonly electionTicks: number;
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks: number;
   readonly storage: Storage;
-  /** The last index that the application has applied; only a restart has one. */
+  /** The last index that the application has applied. Nonzero only on a restart. */
   readonly applied: Index;
-  /** Storage is written through messages that are answered when it is done, instead of by `advance`. */
+  /** Whether storage writes are requested and acknowledged by messages, instead of through `advance`. */
   readonly asyncStorageWrites: boolean;
-  /** Wire bytes of the entries in one append message; one entry is always sent. */
+  /** The maximum encoded size of the entries in one append message. A single entry may exceed it. */
   readonly maxSizePerMessage: number;
-  /** Wire bytes of committed entries that are handed out and not yet applied; 0 means `maxSizePerMessage`. */
+  /**
+   * The maximum encoded size of committed entries that are delivered but not yet applied. 0 means `maxSizePerMessage`.
+   */
   readonly maxCommittedSizePerReady: number;
-  /** Payload bytes that a leader takes on before they commit; beyond that it drops proposals. 0: no limit. */
+  /** The maximum payload size of a leader's uncommitted entries. Further proposals are dropped. 0 means no limit. */
   readonly maxUncommittedEntriesSize: number;
-  /** Append messages in flight to one follower. */
+  /** The maximum number of append messages in flight to one follower. */
   readonly maxInflightMessages: number;
-  /** Payload bytes in flight to one follower; 0: no limit. */
+  /** The maximum payload size in flight to one follower. 0 means no limit. */
   readonly maxInflightBytes: number;
-  /** A leader that does not hear of a quorum steps down, and its followers keep to it while they hear of it. */
+  /**
+   * Whether a leader steps down when no quorum is active. Followers then also ignore vote requests while their leader
+   * is active.
+   */
   readonly checkQuorum: boolean;
-  /** Ask whether an election could be won before raising the term (Raft thesis 9.6). */
+  /** Whether a member checks that it could win an election before it increments its term (Raft thesis 9.6). */
   readonly preVote: boolean;
   readonly readOnly: ReadOnlyOption;
   /** Followers drop proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding: boolean;
-  /** Propose membership changes even when the present configuration does not seem to allow them. */
+  /** Whether to propose membership changes even if the current configuration does not appear to allow them. */
   readonly disableConfChangeValidation: boolean;
   /** A leader that is removed or demoted steps down. */
   readonly stepDownOnRemoval: boolean;
   /**
-   * Whether a member cannot apply a ConfChangeV2, as etcd's server cannot. It is sent a snapshot instead, and the application
-   * has to put its state as of now into that message.
+   * Checks whether a member is unable to apply a ConfChangeV2, like etcd's server. Such a member gets a snapshot
+   * instead, and the application must put its current state into that message.
    */
   readonly lacksJointConsensus?: ((id: NodeId) => boolean) | undefined;
   /** Whether a follower is replaying a backlog, given its next index. It gets empty probes and a smaller window. */
@@ -51,7 +56,7 @@ export interface RaftConfig {
   readonly random: Random;
 }
 
-/** Checks a configuration and puts the meant limits where 0 stands. */
+/** Validates the settings, and replaces limits of 0 with their effective values. */
 export function resolveConfig(config: RaftConfig): RaftConfig {
   assert(config.id !== NO_NODE && !isLocalTarget(config.id), "a member has an id of its own");
   assert(config.heartbeatTicks > 0, "a heartbeat takes at least one tick");

@@ -10,8 +10,8 @@ import type { ReadState } from "./read-queue.ts";
 import type { Role } from "./status.ts";
 
 /**
- * Everything that one member knows. It is owned by a RawNode; the modules of this folder are functions that
- * change it, so that each role and each exchange has a file of its own.
+ * The complete Raft state of one member, owned by a RawNode. The modules in this folder are functions that mutate it,
+ * so that each role and each part of the protocol has its own file.
  */
 export interface RaftState {
   readonly id: NodeId;
@@ -19,38 +19,46 @@ export interface RaftState {
   readonly log: Log;
   readonly tracker: ProgressTracker;
   /**
-   * While a received snapshot is on its way to the application: the configuration at which the application still
-   * is. The tracker has the snapshot's already, and changes from before it must not touch that.
+   * The application's configuration while a received snapshot is waiting to be applied. The tracker already has the
+   * snapshot's configuration, and changes that precede the snapshot must not modify it.
    */
   membersBeforeSnapshot: Members | undefined;
   role: Role;
   term: Term;
   vote: NodeId;
   leader: NodeId;
-  /** What the leader of this term has told a follower to be committed. */
+  /** The highest commit index that this term's leader has sent to this follower in an append. */
   leaderCommit: Index;
   isLearner: boolean;
-  /** Ticks since the last election or, for a follower, since the leader was heard of. */
+  /** Ticks since the last election timeout or, on a follower, since the last message from the leader. */
   electionElapsed: number;
   heartbeatElapsed: number;
-  /** After how many ticks an election begins; drawn when it first matters in a term. */
+  /** The randomized election timeout. It is chosen when it is first needed in a term. */
   randomizedElectionTicks: number | undefined;
   leadTransferee: NodeId;
-  /** No membership change is proposed before this index is applied: at most one is under way. */
+  /**
+   * The index that must be applied before another membership change is proposed, so that at most one is in progress.
+   */
   pendingConfIndex: Index;
-  /** Payload bytes that the leader appended and that are not applied yet; an estimate that is never too high. */
+  /**
+   * The payload size of the entries that the leader has appended but not yet applied. It is an estimate that is never
+   * too high.
+   */
   uncommittedSize: number;
   reads: ReadQueue;
-  /** Reads that came before the leader had committed an entry of its term. */
+  /** Reads that arrived before the leader had committed an entry of its term. */
   earlyReads: Message[];
   readStates: ReadState[];
-  /** May be sent at once. */
+  /** Messages that may be sent immediately. */
   messages: Message[];
-  /** Promises: to be sent when everything that is unstable now is on disk. Some are for this member itself. */
+  /**
+   * Votes and acknowledgments, which must wait until all currently unstable state is on disk. Some are addressed to
+   * this member.
+   */
   messagesAfterAppend: Message[];
 }
 
-/** A follower that knows nothing but its log. */
+/** Creates the state of a follower from its log, with no term, leader or members yet. */
 export function newRaftState(config: RaftConfig): RaftState {
   return {
     id: config.id,

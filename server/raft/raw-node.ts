@@ -27,26 +27,28 @@ import { storageAppend, storageAppendResponse, storageApply, storageApplyRespons
 import { applyConfChange, switchToConfiguration } from "./switch-configuration.ts";
 import { resumeAfterPause, tick } from "./tick.ts";
 
-/** What became of a message: local ones are not taken from the network, responses not from strangers. */
+/**
+ * The result of `step`. It rejects local message types that come from the network, and responses from unknown peers.
+ */
 export type StepResult = ProposalResult | "local-message" | "unknown-peer";
 
-/** A member that a new cluster starts with. */
+/** An initial member of a new cluster. */
 export interface Peer {
   readonly id: NodeId;
   readonly context: Uint8Array | undefined;
 }
 
 /**
- * One member of a raft group: a state machine that is told of time (`tick`), messages (`step`) and wishes
- * (`propose`, …) and that says in a Ready what is to be written, sent and applied. It does none of that
- * itself; the same calls with the same Random always have the same outcome.
+ * One member of a Raft group, as a pure state machine. Its inputs are time (`tick`), messages (`step`) and requests
+ * such as `propose`. Its output is a Ready, which lists the data to write, send and apply. It performs no I/O, and the
+ * same calls with the same Random always have the same outcome.
  */
 export class RawNode {
   readonly #raft: RaftState;
   readonly #isAsync: boolean;
   #softState: SoftState;
   #hardState: HardState;
-  /** Without asynchronous writes: what `advance` will tell raft. */
+  /** The messages that `advance` will step. Unused with asynchronous writes. */
   #onAdvance: Message[] = [];
 
   constructor(config: RaftConfig) {
@@ -70,27 +72,27 @@ export class RawNode {
   bootstrap(peers: readonly Peer[]): void {
     assert(peers.length > 0, "a cluster has members");
     assert(this.#raft.config.storage.lastIndex() === 0, "only an empty storage is bootstrapped");
-    // Nothing is written yet, so that the first Ready has a hard state.
+    // Nothing has been written yet. Start from an empty hard state, so that the first Ready includes the new one.
     this.#hardState = { term: 0, vote: NO_NODE, commit: 0 };
     becomeFollower(this.#raft, 1, NO_NODE);
     const changes = peers.map(({ id, context }) => ({ id: 0n, type: ConfChangeType.AddNode, nodeId: id, context }));
     this.#raft.log.append(changes.map((change, i) => ({ ...entryOfConfChange(change), term: 1, index: i + 1 })));
     this.#raft.log.commitTo(peers.length);
-    // Effective at once, and again when the entries are applied, so that the first election need not wait.
+    // Apply the changes now, so that the first election need not wait. They are applied again with their entries.
     for (const change of changes) applyConfChange(this.#raft, change);
   }
 
-  /** Lets time pass. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#raft);
   }
 
-  /** To be called before the first tick after a time in which the process did not run. */
+  /** Delays the election timeout after a process pause. Call it before the first tick that follows the pause. */
   resumeAfterPause(): void {
     resumeAfterPause(this.#raft);
   }
 
-  /** Stands for election. */
+  /** Starts a campaign for leadership. */
   campaign(): void {
     this.#step({ type: MessageType.Hup, to: NO_NODE });
   }
@@ -101,20 +103,20 @@ export class RawNode {
     return this.#step({ type: MessageType.Prop, to: NO_NODE, from: this.#raft.id, entries });
   }
 
-  /** Proposes a membership change. One that is not possible now is appended as an empty entry. */
+  /** Proposes a membership change. If it is not currently allowed, an empty entry is appended instead. */
   proposeConfChange(change: AnyConfChange): ProposalResult {
     return this.#step({ type: MessageType.Prop, to: NO_NODE, entries: [entryOfConfChange(change)] });
   }
 
   /**
-   * Makes a committed membership change effective; to be called for each one when it is applied, in order. Entries
-   * that a snapshot has overtaken, once the application has taken it over, are not applied any more.
+   * Applies a committed membership change. Call it for each change in log order. Once the application has installed a
+   * snapshot, it must not apply the entries that the snapshot covers.
    */
   applyConfChange(change: AnyConfChange): ConfState {
     return applyConfChange(this.#raft, change);
   }
 
-  /** Takes a message from another member or from a local target. */
+  /** Handles a message from another member or from a local target. */
   step(message: Message): StepResult {
     const isFromLocalTarget = isLocalTarget(message.from);
     if (isLocalMessage(message.type) && !isFromLocalTarget) return "local-message";
@@ -124,62 +126,65 @@ export class RawNode {
   }
 
   /**
-   * Whether entries can be proposed now. A leader that is offered a membership change while another is under way appends
-   * an empty entry in its place, of which the proposer never hears.
+   * Checks whether the entries can be proposed now. If a membership change is proposed while another is in progress,
+   * the leader appends an empty entry instead, and the proposer is never notified.
    */
   canPropose(entries: readonly Entry[]): boolean {
     return this.#raft.role !== "leader" || areConfChangesAllowed(this.#raft, entries);
   }
 
-  /** Whether a snapshot that set out in this term or an earlier one would be taken by now, were its database here. */
+  /**
+   * Checks whether a snapshot message of this or an earlier term would be accepted now, if its data had already
+   * arrived.
+   */
   canAcceptSnapshot(message: Message): boolean {
     const { log, term } = this.#raft;
     const isNewer = message.snapshot !== undefined && message.snapshot.metadata.index > log.committed;
     return isNewer && (message.term >= term || isKnownToLeader(this.#raft, message));
   }
 
-  /** Asks up to where the log has to be applied for a read to be linearizable; the answer is a read state. */
+  /** Requests the index that must be applied before a linearizable read. The result arrives as a ReadState. */
   readIndex(context: Uint8Array): void {
     const entry: Entry = { type: EntryType.Normal, term: 0, index: 0, data: context };
     this.#step({ type: MessageType.ReadIndex, to: NO_NODE, entries: [entry] });
   }
 
-  /** Hands leadership over. */
+  /** Starts a leadership transfer to the given member. */
   transferLeader(id: NodeId): void {
     this.#step({ type: MessageType.TransferLeader, to: NO_NODE, from: id });
   }
 
-  /** Knows of no leader any more, so that this follower may vote at once. */
+  /** Clears a follower's current leader, so that it can grant votes immediately. */
   forgetLeader(): void {
     this.#step({ type: MessageType.ForgetLeader, to: NO_NODE });
   }
 
-  /** A leader sends a member a heartbeat before it is due. Other roles do nothing. */
+  /** Sends a heartbeat to one member ahead of schedule. Does nothing unless this member is the leader. */
   sendHeartbeat(to: NodeId): void {
     if (this.#raft.role === "leader") sendHeartbeat(this.#raft, to);
   }
 
-  /** Messages to this member could not be delivered. */
+  /** Reports that messages to the given member could not be delivered. */
   reportUnreachable(id: NodeId): void {
     this.#step({ type: MessageType.Unreachable, to: NO_NODE, from: id });
   }
 
   /**
-   * A member's log has been set back: what it has acknowledged does not count any more. Whoever calls this keeps
-   * it from electing a leader without those entries; raft itself knows no such thing.
+   * Discards the acknowledgments of a member whose log was rolled back. Raft does not allow for this case, so the
+   * caller must prevent that member from electing a leader that lacks the lost entries.
    */
   resetMemberProgress(id: NodeId): void {
     this.#raft.tracker.get(id)?.resetToUnknown();
-    // A heartbeat that waits would name a commit index beyond its log.
+    // A queued heartbeat could carry a commit index beyond the end of that member's log.
     this.#raft.messages = this.#raft.messages.filter(({ to, type }) => to !== id || type !== MessageType.Heartbeat);
   }
 
-  /** How the sending of a snapshot ended; to be called for each one that was sent. */
+  /** Reports the result of a snapshot transfer. Call it for every snapshot that was sent. */
   reportSnapshot(id: NodeId, isDelivered: boolean): void {
     this.#step({ type: MessageType.SnapStatus, to: NO_NODE, from: id, reject: !isDelivered });
   }
 
-  /** Whether `ready` has something to say. */
+  /** Checks whether `ready` would return any work. */
   hasReady(): boolean {
     const raft = this.#raft;
     return (
@@ -194,7 +199,7 @@ export class RawNode {
     );
   }
 
-  /** Takes what is to be done. All of it has to be done, in the order of the Readys. */
+  /** Returns the pending work. The caller must complete all of it, and process Readys in order. */
   ready(): Ready {
     const raft = this.#raft;
     assert(this.#onAdvance.length === 0, "a Ready is advanced before the next one is taken");
@@ -215,7 +220,7 @@ export class RawNode {
     return { softState, hardState, readStates, entries, snapshot, committedEntries, messages, mustSync };
   }
 
-  /** The last Ready is done. Not with asynchronous writes, where responses say so. */
+  /** Reports that the last Ready has been processed. With asynchronous writes, response messages do this instead. */
   advance(): void {
     assert(!this.#isAsync, "asynchronous writes are acknowledged by messages");
     const steps = this.#onAdvance;
@@ -223,7 +228,7 @@ export class RawNode {
     for (const message of steps) step(this.#raft, message);
   }
 
-  /** The state at a glance. */
+  /** Returns the status without the configuration and progress. */
   basicStatus(): BasicStatus {
     const { id, term, vote, leader, role, log, leadTransferee } = this.#raft;
     return { id, term, vote, leader, role, commit: log.committed, applied: log.applied, leadTransferee };
@@ -237,14 +242,14 @@ export class RawNode {
     return this.#raft.log.applied;
   }
 
-  /** Whether this member leads in a joint configuration that leaves it out. */
+  /** Whether this member is the leader of a joint configuration whose incoming voters exclude it. */
   get isLeaderLeaving(): boolean {
     const { id, role, tracker } = this.#raft;
     const { incoming, outgoing } = tracker.configuration;
     return role === "leader" && outgoing.size > 0 && !incoming.has(id);
   }
 
-  /** The state with configuration and, at a leader, everyone's progress. */
+  /** Returns the status with the configuration and, on the leader, each member's progress. */
   status(): Status {
     const { tracker, role } = this.#raft;
     const progress = new Map<NodeId, ProgressStatus>();
@@ -262,7 +267,8 @@ export class RawNode {
       if (append !== undefined) messages.push(append);
       if (apply !== undefined) messages.push(apply);
     } else {
-      // The caller sends after it has written, so the promises can go with the rest; our own wait for `advance`.
+      // The caller writes before it sends, so votes and acknowledgments can go out with the other messages. Those
+      // addressed to this member wait for `advance`.
       for (const message of messagesAfterAppend) (message.to === raft.id ? this.#onAdvance : messages).push(message);
       const appended = storageAppendResponse(raft, work);
       const applied = storageApplyResponse(raft, work.committedEntries);

@@ -8,8 +8,8 @@ import { MAX_PENDING_READS, readContextOf } from "./read-queue.ts";
 import { broadcastHeartbeat } from "./replication.ts";
 
 /**
- * Takes a read at the leader (Raft thesis 6.4). Before an entry of its own term is committed, a leader does
- * not know how far its predecessors had committed; the read waits for that, even with a single voter.
+ * Handles a read request on the leader (Raft thesis 6.4). Until a leader has committed an entry of its own term, its
+ * commit index may be behind that of earlier leaders. The read waits for that commit, even with a single voter.
  */
 export function handleReadIndex(raft: RaftState, request: Message): void {
   if (request.entries[0]?.data === undefined) return;
@@ -17,7 +17,7 @@ export function handleReadIndex(raft: RaftState, request: Message): void {
   else if (raft.earlyReads.length < MAX_PENDING_READS) raft.earlyReads.push(request);
 }
 
-/** The commit index has moved: reads that waited for the first commit of the term go on. */
+/** Resumes the reads that were waiting for the first commit of the term. Called when the commit index advances. */
 export function releaseEarlyReads(raft: RaftState): void {
   if (raft.earlyReads.length === 0 || !hasCommittedInTerm(raft)) return;
   const reads = raft.earlyReads;
@@ -25,7 +25,9 @@ export function releaseEarlyReads(raft: RaftState): void {
   for (const read of reads) confirmRead(raft, read);
 }
 
-/** A follower has confirmed the leader; with a quorum the read and all before it are answered. */
+/**
+ * Records a follower's heartbeat response. Once a quorum has confirmed a read, responds to it and to all earlier reads.
+ */
 export function acknowledgeRead(raft: RaftState, { from, context }: Message): void {
   if (raft.config.readOnly !== "safe" || context === undefined) return;
   raft.reads.acknowledge(from, context);
@@ -47,9 +49,10 @@ function confirmRead(raft: RaftState, request: Message): void {
 }
 
 /**
- * Whether the leader and the member that asks are a quorum, as two of three are. Then no heartbeat is needed: the answer carries the
- * leader's term, and a member that has seen a later one ignores it. So both were still in this term after the read began, which is
- * all that a heartbeat would show. This holds for the asker's own read only.
+ * Checks whether the leader and the requester form a quorum, as two of three voters do. In that case no heartbeat is
+ * needed. The response carries the leader's term, and a requester that has seen a later term ignores it. Both members
+ * were therefore still in this term after the read began, which is all that a heartbeat would prove. This holds only
+ * for the requester's own read.
  */
 function isQuorumWith(raft: RaftState, requester: NodeId): boolean {
   if (requester === NO_NODE || requester === raft.id) return false;

@@ -4,7 +4,7 @@ import type { Index, NodeId } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { jointCommittedIndex, type JointConfig } from "./quorum-joint.ts";
 
-/** The commit index at which a read that was asked for with this context may be served. */
+/** The commit index at which the read with this context may be served. */
 export interface ReadState {
   readonly index: Index;
   readonly context: Uint8Array;
@@ -13,19 +13,19 @@ export interface ReadState {
 /** A read that waits for a quorum to confirm the leader. */
 export interface PendingRead {
   readonly request: Message;
-  /** The commit index when the request came: what the read has to see. */
+  /** The commit index when the request arrived. The read must see all entries up to it. */
   readonly index: Index;
 }
 
-/** Reads beyond this many are dropped; who asked asks again. */
+/** The limit on pending reads. Further reads are dropped, and the requester retries them. */
 export const MAX_PENDING_READS = 4096;
 
 const CONTEXT_BYTES = 8;
 
 /**
- * The reads of one term that wait for confirmation, in the order in which they came. A heartbeat's context is how many there have been,
- * little-endian, as in etcd 3.7. It must not be a read's own id: an id may come twice, and a late answer to the first heartbeat would then
- * confirm reads that began after it was given.
+ * Queues the reads of one term that wait for confirmation, in arrival order. A heartbeat's context is the number of
+ * reads added so far, in little-endian order, as in etcd 3.7. The context must not be a read's own ID. An ID can arrive
+ * twice, and a late response to the first heartbeat would then confirm reads that began after the response was sent.
  */
 export class ReadQueue {
   readonly #waiting = new Fifo<PendingRead>();
@@ -33,7 +33,7 @@ export class ReadQueue {
   /** How many reads each member has confirmed. */
   readonly #confirmed = new Map<NodeId, number>();
 
-  /** What heartbeats carry to have all reads confirmed that wait; undefined if none does. */
+  /** The heartbeat context that confirms all pending reads, or undefined if there are none. */
   get context(): Uint8Array | undefined {
     if (this.#waiting.length === 0) return undefined;
     const context = new Uint8Array(CONTEXT_BYTES);
@@ -41,21 +41,21 @@ export class ReadQueue {
     return context;
   }
 
-  /** Adds a read, which the leader confirms itself. */
+  /** Adds a read and counts the leader's own confirmation. */
   add(leader: NodeId, read: PendingRead): void {
     if (this.#waiting.length >= MAX_PENDING_READS) return;
     this.#waiting.push(read);
     this.#confirmed.set(leader, ++this.#count);
   }
 
-  /** A member has given back the context of a heartbeat. One that no heartbeat had is passed over. */
+  /** Records the context from a member's heartbeat response. Ignores a context that no heartbeat can have carried. */
   acknowledge(id: NodeId, context: Uint8Array): void {
     if (context.length !== CONTEXT_BYTES) return;
     const count = context.reduceRight((high, byte) => high * 256 + byte, 0);
     if (count <= this.#count && count > (this.#confirmed.get(id) ?? 0)) this.#confirmed.set(id, count);
   }
 
-  /** Takes out the reads that a quorum has confirmed. */
+  /** Removes and returns the reads that a quorum has confirmed. */
   takeConfirmed(voters: JointConfig): readonly PendingRead[] {
     const confirmed = jointCommittedIndex(voters, (id) => this.#confirmed.get(id));
     const reads: PendingRead[] = [];
@@ -64,7 +64,7 @@ export class ReadQueue {
   }
 }
 
-/** The context with which a read was asked for: it travels as the data of the message's only entry. */
+/** Returns a read request's context, which is the data of the message's only entry. */
 export function readContextOf(request: Message): Uint8Array {
   return must(request.entries[0]?.data, "a read request carries a context");
 }

@@ -3,16 +3,22 @@ import type { Entry, HardState, Message, Snapshot } from "../proto/raft-message.
 import type { ReadState } from "./read-queue.ts";
 import type { Role } from "./status.ts";
 
-/** What is worth knowing of a member and need not survive it. */
+/** The volatile state of a member, which does not need to be persisted. */
 export interface SoftState {
   readonly leader: NodeId;
   readonly role: Role;
 }
 
 /**
- * What is to be done outside of raft. With asynchronous storage writes all of it is in `messages`, those to
- * the local targets included, and they may all go at once. Without, in this order: snapshot, entries
- * (they follow it) and hard state to disk, synced if `mustSync`; then the messages out; then the committed entries applied; then `advance`.
+ * The work that the caller must perform for Raft.
+ *
+ * With asynchronous storage writes, all work is in `messages`, including the messages to the local targets. They may
+ * all be sent at once. Otherwise, the caller must follow this order:
+ *
+ * 1. Write the snapshot, then the entries that follow it, then the hard state. Sync if `mustSync` is set.
+ * 2. Send the messages.
+ * 3. Apply the committed entries.
+ * 4. Call `advance`.
  */
 export interface Ready {
   /** Undefined unless it has changed. */
@@ -20,11 +26,14 @@ export interface Ready {
   /** Undefined unless it has changed. */
   readonly hardState: HardState | undefined;
   readonly readStates: readonly ReadState[];
-  /** To be written; they replace whatever is stored from their first index on. */
+  /** The entries to write. They replace any stored entries from their first index on. */
   readonly entries: readonly Entry[];
   readonly snapshot: Snapshot | undefined;
   readonly committedEntries: readonly Entry[];
   readonly messages: readonly Message[];
-  /** A promise depends on this write: term, vote or entries have changed. */
+  /**
+   * Whether the write must be synced. Votes and acknowledgments depend on a changed term, a changed vote or new
+   * entries.
+   */
   readonly mustSync: boolean;
 }

@@ -11,12 +11,12 @@ import type { RaftState } from "./raft-state.ts";
 /** The bytes in flight to a follower that is catching up. Its backlog could otherwise overflow the transport's queue. */
 const CATCH_UP_WINDOW_BYTES = 8 * 1024 * 1024;
 
-/** Sends everyone what is new to them, at least the commit index. */
+/** Sends each follower its next entries, or just the commit index if there are none. */
 export function broadcastAppend(raft: RaftState): void {
   for (const id of raft.tracker.ids) if (id !== raft.id) sendAppend(raft, id, { evenIfEmpty: true });
 }
 
-/** Sends a follower the next entries, or a snapshot if they are gone; false if nothing was sent. */
+/** Sends a follower its next entries, or a snapshot if they are compacted. Returns false if nothing was sent. */
 export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { readonly evenIfEmpty: boolean }): boolean {
   const progress = must(raft.tracker.get(to), "entries are sent to members");
   if (progress.isPaused) return false;
@@ -42,8 +42,8 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
 }
 
 /**
- * With a full window only empty messages go out: should all that are in flight be lost, the answer to an
- * empty one frees the window.
+ * Returns the entries to send next. If the window is full, only empty messages are sent. Should all in-flight messages
+ * be lost, the response to an empty one frees the window.
  */
 function nextEntries(raft: RaftState, progress: Progress): readonly Entry[] | undefined {
   if (progress.state === "replicate" && progress.inflights.isFull) return [];
@@ -60,7 +60,10 @@ function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean 
   return true;
 }
 
-/** Takes a follower past a joint change that it cannot apply, once the joint configuration has been left. */
+/**
+ * Sends a snapshot to move a follower past a joint change that it cannot apply. Does nothing until the joint
+ * configuration has been left.
+ */
 function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, change: Index): boolean {
   const { applied } = raft.log;
   const snapshot = raft.log.snapshot();
@@ -70,16 +73,16 @@ function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, chan
   return true;
 }
 
-/** Tells everyone that the leader is there. Their answers confirm the reads that wait. */
+/** Sends a heartbeat to every follower. The responses confirm pending reads. */
 export function broadcastHeartbeat(raft: RaftState): void {
   for (const id of raft.tracker.ids) sendHeartbeat(raft, id);
 }
 
-/** The same to one member; nothing to the leader itself, or to a stranger. */
+/** Sends a heartbeat to one member. Does nothing if `to` is the leader itself or is not a member. */
 export function sendHeartbeat(raft: RaftState, to: NodeId): void {
   const progress = raft.tracker.get(to);
   if (to === raft.id || progress === undefined) return;
-  // Never beyond what the follower is known to share: the rest of its log may differ from ours.
+  // Cap the commit index at the follower's match index, because the rest of its log may differ from the leader's.
   const commit = Math.min(progress.match, raft.log.committed);
   send(raft, { type: MessageType.Heartbeat, to, commit, context: raft.reads.context });
   progress.sentCommit(commit);

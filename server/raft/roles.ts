@@ -5,14 +5,14 @@ import { appendAsLeader, emptyEntry } from "./leader-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { ReadQueue } from "./read-queue.ts";
 
-/** Follows a leader, or nobody until one is heard of. */
+/** Becomes a follower in the given term. `leader` is NO_NODE if the leader is not known yet. */
 export function becomeFollower(raft: RaftState, term: Term, leader: NodeId): void {
   reset(raft, term);
   raft.leader = leader;
   raft.role = "follower";
 }
 
-/** Stands for election in the next term, with its own vote. */
+/** Becomes a candidate in the next term and votes for itself. */
 export function becomeCandidate(raft: RaftState): void {
   assert(raft.role !== "leader", "a leader does not stand for election");
   reset(raft, raft.term + 1);
@@ -20,7 +20,7 @@ export function becomeCandidate(raft: RaftState): void {
   raft.role = "candidate";
 }
 
-/** Asks whether it could win; neither term nor vote change, so that asking disturbs nobody. */
+/** Becomes a pre-candidate. The term and the vote do not change, so a pre-vote does not disrupt the cluster. */
 export function becomePreCandidate(raft: RaftState): void {
   assert(raft.role !== "leader", "a leader does not stand for election");
   raft.tracker.resetVotes();
@@ -28,7 +28,7 @@ export function becomePreCandidate(raft: RaftState): void {
   raft.role = "pre-candidate";
 }
 
-/** Leads, beginning with an empty entry of its own term. */
+/** Becomes the leader and appends an empty entry of the new term. */
 export function becomeLeader(raft: RaftState): void {
   assert(raft.role !== "follower", "only who was elected leads");
   reset(raft, raft.term);
@@ -37,12 +37,12 @@ export function becomeLeader(raft: RaftState): void {
   const ownProgress = must(raft.tracker.get(raft.id), "a leader is a member");
   ownProgress.becomeReplicate();
   ownProgress.isRecentlyActive = true;
-  // There may be a membership change in the tail of the log; to wait for all of it is simpler than to look.
+  // The tail of the log may hold a membership change. Waiting until all of it is applied is simpler than scanning it.
   raft.pendingConfIndex = raft.log.lastIndex;
   assert(appendAsLeader(raft, [emptyEntry]), "an empty entry is never refused");
 }
 
-/** Hands over to nobody any more. */
+/** Cancels any leadership transfer in progress. */
 export function abortTransfer(raft: RaftState): void {
   raft.leadTransferee = NO_NODE;
 }

@@ -2,10 +2,10 @@ import type { Index, NodeId, Term } from "../base/ids.ts";
 import type { Configuration } from "./configuration.ts";
 import type { Progress, ProgressState } from "./progress.ts";
 
-/** What a member is in its present term. */
+/** A member's role in its current term. */
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 
-/** A member's own state at a glance; cheap to make. */
+/** A member's status without the configuration and progress. It is cheap to create. */
 export interface BasicStatus {
   readonly id: NodeId;
   readonly term: Term;
@@ -14,11 +14,11 @@ export interface BasicStatus {
   readonly role: Role;
   readonly commit: Index;
   readonly applied: Index;
-  /** To whom a leader is handing over, 0 if to nobody. */
+  /** The target of the leadership transfer in progress, or 0 if there is none. */
   readonly leadTransferee: NodeId;
 }
 
-/** A follower as its leader sees it. */
+/** The leader's view of a follower. */
 export interface ProgressStatus {
   readonly match: Index;
   readonly next: Index;
@@ -31,13 +31,13 @@ export interface ProgressStatus {
   readonly isInflightFull: boolean;
 }
 
-/** Everything that can be told about a member; only a leader knows the progress of the others. */
+/** A member's full status. `progress` is empty except on the leader. */
 export interface Status extends BasicStatus {
   readonly configuration: Configuration;
   readonly progress: ReadonlyMap<NodeId, ProgressStatus>;
 }
 
-/** A copy of what the leader knows about one follower. */
+/** Returns a copy of a follower's progress. */
 export function progressStatus(progress: Progress): ProgressStatus {
   const { match, next, state, isLearner, isPaused, isRecentlyActive, pendingSnapshot, inflights } = progress;
   return {

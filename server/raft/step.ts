@@ -14,7 +14,10 @@ import type { ProposalResult } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./roles.ts";
 
-/** Takes one message: first what its term means, then what every role does with it, then the role's part. */
+/**
+ * Handles one message. Checks its term first, then runs the handler shared by all roles or, if there is none, the
+ * current role's.
+ */
 export function step(raft: RaftState, message: Message): ProposalResult {
   // Local messages have no term.
   if (message.term > raft.term) {
@@ -29,7 +32,7 @@ export function step(raft: RaftState, message: Message): ProposalResult {
   return "accepted";
 }
 
-/** These mean the same to every role. */
+/** Handlers that are shared by all roles. */
 const handlers: Handlers = {
   [MessageType.Hup]: (raft) => campaign(raft, raft.config.preVote ? "pre-election" : "election"),
   [MessageType.Vote]: handleVoteRequest,
@@ -55,13 +58,17 @@ function stepRole(raft: RaftState, message: Message): ProposalResult {
   }
 }
 
-/** A message of a later term makes a follower of everyone, with few exceptions; false if it is ignored. */
+/**
+ * Handles a message of a later term, which usually makes this member a follower. Returns false if the message must be
+ * ignored.
+ */
 function enterTerm(raft: RaftState, message: Message): boolean {
   const { type, from, term } = message;
   const isVoteRequest = type === MessageType.Vote || type === MessageType.PreVote;
   if (isVoteRequest && from === raft.leader) endLease(raft);
   if (isVoteRequest && isInLease(raft, message)) return false;
-  // Pre-votes speak of a term that nobody is in yet; a refusal, though, comes from one that is ahead of us.
+  // A pre-vote and its grant carry a future term, so the local term stays. A rejection carries the sender's actual,
+  // later term.
   if (type === MessageType.PreVote || (type === MessageType.PreVoteResp && !message.reject)) return true;
   const isFromLeader = type === MessageType.App || type === MessageType.Heartbeat || type === MessageType.Snap;
   becomeFollower(raft, term, isFromLeader ? from : NO_NODE);
@@ -72,14 +79,14 @@ function handleOutdated(raft: RaftState, message: Message): void {
   const { type, from: to } = message;
   const isFromLeader = type === MessageType.App || type === MessageType.Heartbeat;
   if (isFromLeader && (raft.config.checkQuorum || raft.config.preVote)) {
-    // We may be ahead of a living leader that our vote requests do not reach through the others' loyalty to it:
-    // an answer of our term makes it step down, and lets us in again.
+    // This member's term may be ahead of an active leader's, while the others ignore its vote requests because of the
+    // leader's lease. A response with the higher term makes the leader step down, so that this member can rejoin.
     send(raft, { type: MessageType.AppResp, to });
   } else if (type === MessageType.PreVote) {
-    // To keep silent could block a cluster in which pre-votes were just switched on.
+    // Dropping the request could deadlock a cluster in which pre-vote was just enabled.
     send(raft, { type: MessageType.PreVoteResp, to, reject: true });
   } else if (type === MessageType.StorageAppendResp && message.snapshot !== undefined) {
-    // Entries that were written in an older term may have been replaced since; a snapshot is of no term.
+    // Entries written in an earlier term may have been replaced since, but a snapshot is valid in any term.
     snapshotApplied(raft, message.snapshot);
   } else if (type === MessageType.Snap && isKnownToLeader(raft, message)) {
     handleSnapshot(raft, { ...message, from: raft.leader });

@@ -7,7 +7,9 @@ import type { Ready } from "./ready.ts";
 
 type Writes = Pick<Ready, "entries" | "hardState" | "snapshot">;
 
-/** Asks for a write; undefined if there is nothing to write and no promise that waits for earlier writes. */
+/**
+ * Builds a write request. Returns undefined if there is nothing to write and no response is waiting for earlier writes.
+ */
 export function storageAppend(raft: RaftState, writes: Writes): Message | undefined {
   const { entries, hardState, snapshot } = writes;
   const pendingResponses = raft.messagesAfterAppend;
@@ -18,23 +20,26 @@ export function storageAppend(raft: RaftState, writes: Writes): Message | undefi
     to: LOCAL_APPEND_TARGET,
     from: raft.id,
     entries,
-    // The hard state travels in the message's own fields; all zero means that it has not changed.
+    // The hard state is carried in the message's own fields. All zeros mean that it has not changed.
     term: hardState?.term,
     vote: hardState?.vote,
     commit: hardState?.commit,
     snapshot,
-    // The leader's own acknowledgement comes first: it is then counted while the entries are still in memory.
+    // The leader's own acknowledgment comes first, so that it is counted while the entries are still in memory.
     responses: response === undefined ? pendingResponses : [...pendingResponses, response],
   });
 }
 
 /**
- * Tells raft that this write and all before it are done; undefined if it need not know.
+ * Builds the response that reports this write and all earlier ones as complete. Returns undefined if Raft does not need
+ * one.
  *
- * It names the end of the log and the present term. In another term it will be ignored: the entries it speaks
- * of may have been replaced and come back (A, B, A) while writes of both kinds were under way, and to trust
- * storage before the last of them is done would show the wrong ones. So that no entry stays in memory for
- * ever, it names the end of the log even when this write has no entries: a new term always causes a write.
+ * The response carries the last entry of the log and the current term. Raft ignores that entry if the term has changed,
+ * because of an ABA problem: the entries may have been replaced and then restored while writes of both versions were in
+ * flight. Reading storage before the last of those writes completes would return the wrong entries.
+ *
+ * The response carries the last entry even if this write has no entries. A new term always causes a write, so no entry
+ * stays unstable forever.
  */
 export function storageAppendResponse(raft: RaftState, { snapshot }: Pick<Writes, "snapshot">): Message | undefined {
   const last = raft.log.hasUnstableEntries ? raft.log.lastEntryId : undefined;
@@ -50,7 +55,7 @@ export function storageAppendResponse(raft: RaftState, { snapshot }: Pick<Writes
   });
 }
 
-/** Asks for entries to be applied; undefined if there are none. */
+/** Builds a request to apply entries. Returns undefined if there are none. */
 export function storageApply(raft: RaftState, entries: readonly Entry[]): Message | undefined {
   const response = storageApplyResponse(raft, entries);
   if (response === undefined) return undefined;
@@ -58,7 +63,10 @@ export function storageApply(raft: RaftState, entries: readonly Entry[]): Messag
   return makeMessage({ type, to, from: raft.id, entries, responses: [response] });
 }
 
-/** Tells raft that these entries are applied. Committed entries are of no particular term. */
+/**
+ * Builds the response that reports these entries as applied. It has no term, because committed entries are valid in any
+ * term.
+ */
 export function storageApplyResponse(raft: RaftState, entries: readonly Entry[]): Message | undefined {
   if (entries.length === 0) return undefined;
   return makeMessage({ type: MessageType.StorageApplyResp, to: raft.id, from: LOCAL_APPLY_TARGET, entries });

@@ -9,7 +9,7 @@ import type { RaftState } from "./raft-state.ts";
 import { broadcastAppend, sendAppend } from "./replication.ts";
 import { abortTransfer, becomeFollower } from "./roles.ts";
 
-/** Makes a committed change effective. */
+/** Applies a committed membership change. */
 export function applyConfChange(raft: RaftState, change: AnyConfChange): ConfState {
   const before = raft.membersBeforeSnapshot ?? raft.tracker.members;
   const members = changeMembers(before, change, raft.tracker.newMemberOptions(raft.log.lastIndex));
@@ -18,7 +18,7 @@ export function applyConfChange(raft: RaftState, change: AnyConfChange): ConfSta
   return confStateOf(members.configuration);
 }
 
-/** Takes another configuration, and does what follows from it. */
+/** Activates a configuration, and updates this member's role and replication to match. */
 export function switchToConfiguration(raft: RaftState, members: Members): ConfState {
   raft.tracker.setMembers(members);
   const { confState } = raft.tracker;
@@ -33,7 +33,10 @@ export function switchToConfiguration(raft: RaftState, members: Members): ConfSt
   return confState;
 }
 
-/** Another quorum may commit more; new members need not wait for the next heartbeat; a transferee may be gone. */
+/**
+ * Commits any entries that the new quorum allows, and probes new members without waiting for the next heartbeat. Aborts
+ * a leadership transfer whose target is not a voter in the new configuration.
+ */
 function updateLeaderAfterSwitch(raft: RaftState): void {
   if (commitByQuorum(raft)) {
     broadcastAppend(raft);

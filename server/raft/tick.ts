@@ -6,18 +6,21 @@ import type { RaftState } from "./raft-state.ts";
 import { abortTransfer } from "./roles.ts";
 import { step } from "./step.ts";
 
-/** One tick of time: a leader's heartbeats and quorum checks, everyone else's election timeout. */
+/**
+ * Advances the clock by one tick. It drives heartbeats and quorum checks on the leader, and the election timeout on
+ * other members.
+ */
 export function tick(raft: RaftState): void {
   if (raft.role === "leader") tickHeartbeat(raft);
   else tickElection(raft);
 }
 
-/** Ticks that the leader's heartbeats, or the followers' answers, have after a standstill to be read. */
+/** The ticks allowed after a process pause for reading the leader's heartbeats or the followers' responses. */
 const GRACE_TICKS = 3;
 
 /**
- * This member's process has stood still: what would have kept it from an election, or in office, waits in its sockets. It
- * neither stands nor steps down before it could read that.
+ * Delays the election timeout after a process pause. Heartbeats or their responses may be waiting unread in the
+ * sockets. The member must not campaign or step down before it has had time to read them.
  */
 export function resumeAfterPause(raft: RaftState): void {
   const maxElapsed = Math.max(0, raft.config.electionTicks - GRACE_TICKS);
@@ -31,7 +34,7 @@ function tickElection(raft: RaftState): void {
   stepLocally(raft, MessageType.Hup);
 }
 
-/** Chance keeps members from standing at the same time again and again (Raft thesis 3.4). */
+/** Checks whether the election timeout has passed. It is randomized to avoid repeated split votes (Raft thesis 3.4). */
 function isElectionDue(raft: RaftState): boolean {
   const { electionTicks, random } = raft.config;
   if (raft.electionElapsed < electionTicks) return false;
@@ -45,7 +48,7 @@ function tickHeartbeat(raft: RaftState): void {
   if (raft.electionElapsed >= raft.config.electionTicks) {
     raft.electionElapsed = 0;
     if (raft.config.checkQuorum) stepLocally(raft, MessageType.CheckQuorum);
-    // A transfer that took this long has failed: the leader serves on.
+    // A transfer that takes a whole election timeout has failed, so the leader resumes normal operation.
     if (raft.leadTransferee !== NO_NODE) abortTransfer(raft);
   }
   if (!isLeader(raft) || raft.heartbeatElapsed < raft.config.heartbeatTicks) return;
@@ -53,7 +56,7 @@ function tickHeartbeat(raft: RaftState): void {
   stepLocally(raft, MessageType.Beat);
 }
 
-/** The quorum check may have ended the leadership. */
+/** Checks the role again, because the quorum check may have made the leader step down. */
 function isLeader(raft: RaftState): boolean {
   return raft.role === "leader";
 }

@@ -7,12 +7,12 @@ import type { RaftState } from "./raft-state.ts";
 import { sendAppend } from "./replication.ts";
 import { abortTransfer } from "./roles.ts";
 
-/** Begins to hand over leadership (Raft thesis 3.10); proposals are dropped until it is done or given up. */
+/** Starts a leadership transfer (Raft thesis 3.10). Proposals are dropped until it completes or is aborted. */
 export function transferTo(raft: RaftState, target: NodeId, progress: Progress): void {
   if (progress.isLearner || raft.leadTransferee === target) return;
   if (raft.leadTransferee !== NO_NODE) abortTransfer(raft);
   if (target === raft.id) return;
-  // It has to be done within one election timeout, counted from now.
+  // The transfer must complete within one election timeout from now.
   raft.electionElapsed = 0;
   raft.leadTransferee = target;
   if (progress.match === raft.log.lastIndex) sendTimeoutNow(raft, target);
@@ -20,9 +20,12 @@ export function transferTo(raft: RaftState, target: NodeId, progress: Progress):
 }
 
 /**
- * The follower has acknowledged something, be it a heartbeat: if it is the target and has everything, it may stand now. It
- * is told again with every heartbeat, for it does not stand while a change of the configuration is committed and not yet
- * applied there, as that by which it votes; etcd tells it once, and goes on after an election timeout without writes.
+ * Sends TimeoutNow if the follower is the transfer's target and has caught up. Called for append and heartbeat
+ * responses.
+ *
+ * The message is repeated with every heartbeat, because the target does not campaign while it has a committed but
+ * unapplied membership change, such as its own promotion. etcd sends it only once, and then accepts no writes until an
+ * election timeout has passed.
  */
 export function continueTransfer(raft: RaftState, id: NodeId, progress: Progress): void {
   if (id === raft.leadTransferee && progress.match === raft.log.lastIndex) sendTimeoutNow(raft, id);

@@ -3,17 +3,16 @@ import type { Index, Term } from "../base/ids.ts";
 import type { Entry, Snapshot } from "../proto/raft-message.ts";
 
 /**
- * The end of the log that storage may not hold yet: new entries and a snapshot that was received. They stay
- * here while they are being written, until the write is confirmed. The first index here may lie below what
- * storage holds: then storage is going to be truncated.
+ * The tail of the log that storage may not hold yet: new entries and a received snapshot. They stay here until their
+ * write is confirmed. If `offset` is at or below storage's last index, the next write truncates storage.
  */
 export class Unstable {
   #entries: Entry[] = [];
   #snapshot: Snapshot | undefined;
   #isSnapshotInProgress = false;
-  /** Index of the first entry here, whether or not there is one. */
+  /** The index of the first unstable entry, or of the next one if there are none. */
   #offset: Index;
-  /** Entries below this index have been handed out for writing. Invariant: offset <= inProgressEnd. */
+  /** Entries below this index are being written. Invariant: offset <= inProgressEnd. */
   #inProgressEnd: Index;
 
   constructor(offset: Index) {
@@ -25,27 +24,27 @@ export class Unstable {
     return this.#offset;
   }
 
-  /** Whether there is an entry here, being written or not. */
+  /** Whether there are unstable entries, including those being written. */
   get hasEntries(): boolean {
     return this.#entries.length > 0;
   }
 
-  /** Whether there are entries to hand out. */
+  /** Whether there are entries whose write has not started. */
   get hasNextEntries(): boolean {
     return this.#offset + this.#entries.length > this.#inProgressEnd;
   }
 
-  /** The snapshot, being written or not. */
+  /** The unstable snapshot, even if it is being written. */
   get snapshot(): Snapshot | undefined {
     return this.#snapshot;
   }
 
-  /** The first index of the log, if a snapshot here decides it. */
+  /** The first index of the log, if there is an unstable snapshot. */
   get firstIndex(): Index | undefined {
     return this.#snapshot === undefined ? undefined : this.#snapshot.metadata.index + 1;
   }
 
-  /** The last index of the log, if it is here. */
+  /** The last index of the log, if there is an unstable entry or snapshot. */
   get lastIndex(): Index | undefined {
     if (this.#entries.length > 0) return this.#offset + this.#entries.length - 1;
     return this.#snapshot?.metadata.index;
@@ -56,25 +55,25 @@ export class Unstable {
     return this.#snapshot?.metadata.index === index ? this.#snapshot.metadata.term : undefined;
   }
 
-  /** The entries that have not been handed out for writing. */
+  /** Returns the entries whose write has not started. */
   nextEntries(): readonly Entry[] {
     return this.hasNextEntries ? this.#entries.slice(this.#inProgressEnd - this.#offset) : [];
   }
 
-  /** The snapshot, unless it has been handed out for writing. */
+  /** Returns the snapshot if its write has not started. */
   nextSnapshot(): Snapshot | undefined {
     return this.#isSnapshotInProgress ? undefined : this.#snapshot;
   }
 
-  /** Everything here has been handed out for writing. */
+  /** Marks all entries and the snapshot as being written. */
   acceptInProgress(): void {
     this.#inProgressEnd = Math.max(this.#inProgressEnd, this.#offset + this.#entries.length);
     if (this.#snapshot !== undefined) this.#isSnapshotInProgress = true;
   }
 
   /**
-   * Entries up to this one are written. Ignored if the entry is not here any more: it may have been replaced
-   * while it was being written. The caller vouches that no write in progress can still replace it.
+   * Drops the entries up to this one, which have been written. Does nothing if the entry is not here, for example
+   * because it was replaced during the write. The caller must guarantee that no write in progress can still replace it.
    */
   stableTo(index: Index, term: Term): void {
     if (index < this.#offset || this.term(index) !== term) return;
@@ -83,14 +82,14 @@ export class Unstable {
     this.#inProgressEnd = Math.max(this.#inProgressEnd, this.#offset);
   }
 
-  /** The snapshot at this index is written. */
+  /** Drops the snapshot at this index, which has been written. */
   stableSnapshotTo(index: Index): void {
     if (this.#snapshot?.metadata.index !== index) return;
     this.#snapshot = undefined;
     this.#isSnapshotInProgress = false;
   }
 
-  /** Starts over from a snapshot that was received. */
+  /** Resets the contents to a received snapshot. */
   restore(snapshot: Snapshot): void {
     this.#offset = snapshot.metadata.index + 1;
     this.#inProgressEnd = this.#offset;
@@ -99,7 +98,7 @@ export class Unstable {
     this.#isSnapshotInProgress = false;
   }
 
-  /** Adds entries, replacing everything from their first index on; what is replaced will be written again. */
+  /** Appends entries, replacing any from their first index on. The replaced indexes will be written again. */
   truncateAndAppend(entries: readonly Entry[]): void {
     const from = must(entries[0], "something is appended").index;
     assert(from <= this.#offset + this.#entries.length, "a log has no gaps");
@@ -114,7 +113,7 @@ export class Unstable {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /** The entries in [lo, hi), all of which are here. */
+  /** Returns the entries in [lo, hi), which must all be unstable. */
   slice(lo: Index, hi: Index): readonly Entry[] {
     assert(lo >= this.#offset && lo <= hi && hi <= this.#offset + this.#entries.length, "the entries are unstable");
     return this.#entries.slice(lo - this.#offset, hi - this.#offset);

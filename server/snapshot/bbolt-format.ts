@@ -1,10 +1,10 @@
 /**
- * The bytes of a bbolt file (v1.4): pages of one size, little endian. Pages 0 and 1 are metas, which name the
- * root of a tree of buckets; a page may go on over the pages that follow it. Each page begins with a header,
- * then come its elements, then the keys and values that they point to.
+ * The bbolt file format (v1.4). A file consists of equally sized pages, and numbers are little-endian. Pages 0 and 1
+ * are meta pages, which point to the root of a tree of buckets. A page may overflow into the following pages. Each page
+ * holds a header, then its elements, then the keys and values that they point to.
  */
 
-/** The size that etcd's files have on most machines, and ours always. */
+/** The page size that Kvorum always writes. etcd uses it on most machines. */
 export const PAGE_BYTES = 4096;
 /** Page header: id u64, flags u16, count u16, overflow u32. */
 export const PAGE_HEADER_BYTES = 16;
@@ -14,30 +14,30 @@ export const ELEMENT_BYTES = 16;
 export const BUCKET_HEADER_BYTES = 16;
 /** A leaf element with this flag is a bucket. */
 export const BUCKET_FLAG = 1;
-/** More elements than this do not fit the count of a page. */
+/** The maximum number of elements that a page's count field allows. */
 export const MAX_ELEMENTS = 0xfffe;
 
-/** What a page is. */
+/** The page types. */
 export const PageFlag = { Branch: 0x01, Leaf: 0x02, Meta: 0x04 } as const;
 
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
-/** The list of free pages is not in the file: etcd runs without it, and a reader of the file works it out. */
+/** Indicates that the file has no freelist. etcd does not persist one, and bbolt rebuilds it when it opens the file. */
 const NO_FREELIST = 0xffffffffffffffffn;
 const META_BYTES = 80;
 const CHECKSUM_START = 16;
 const CHECKSUM_END = 72;
 
-/** What a meta page says. */
+/** The contents of a meta page. */
 export interface Meta {
   readonly pageBytes: number;
   readonly root: number;
-  /** Number of pages: the first id that was never used. */
+  /** The number of pages, which is also the first page ID that was never used. */
   readonly pages: number;
   readonly transaction: number;
 }
 
-/** The bytes of a meta page, at its id. */
+/** Encodes the meta page with the given page ID. */
 export function encodeMeta(id: number, meta: Meta): Uint8Array {
   const bytes = new Uint8Array(meta.pageBytes);
   const view = new DataView(bytes.buffer);
@@ -53,7 +53,7 @@ export function encodeMeta(id: number, meta: Meta): Uint8Array {
   return bytes;
 }
 
-/** Reads a meta page; undefined if it is none or damaged. */
+/** Decodes a meta page. Returns undefined if the bytes are not a valid meta page. */
 export function decodeMeta(bytes: Uint8Array): Meta | undefined {
   if (bytes.length < META_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
@@ -67,12 +67,12 @@ export function decodeMeta(bytes: Uint8Array): Meta | undefined {
   };
 }
 
-/** How a page begins. */
+/** The header of a page. */
 export interface PageHeader {
   readonly id: number;
   readonly flags: number;
   readonly count: number;
-  /** Pages that this one goes on over. */
+  /** The number of additional pages that this page occupies. */
   readonly overflow: number;
 }
 
@@ -94,18 +94,18 @@ export function readPageHeader(view: DataView, offset: number): PageHeader {
   };
 }
 
-/** A page id or count; those beyond 2^53 come out as a number that no file reaches. */
+/** Reads a page ID or count. Values above 2^53 lose precision, but are still out of range for any file. */
 export function getUint64(view: DataView, offset: number): number {
   return view.getUint32(offset + 4, true) * 0x100000000 + view.getUint32(offset, true);
 }
 
-/** Writes a page id or count. */
+/** Writes a page ID or count. */
 export function setUint64(view: DataView, offset: number, value: number): void {
   view.setUint32(offset, value % 0x100000000, true);
   view.setUint32(offset + 4, Math.floor(value / 0x100000000), true);
 }
 
-/** The checksum of a meta page: FNV-1a of 64 bits. */
+/** Computes the 64-bit FNV-1a checksum of a meta page. */
 function fnv1a(bytes: Uint8Array, from: number, to: number): bigint {
   let hash = 0xcbf29ce484222325n;
   for (let i = from; i < to; i++) hash = BigInt.asUintN(64, (hash ^ BigInt(bytes[i] ?? 0)) * 0x100000001b3n);

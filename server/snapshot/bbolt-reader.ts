@@ -14,25 +14,25 @@ import {
 } from "./bbolt-format.ts";
 import { SnapshotError } from "./snapshot-error.ts";
 
-/** One key with its value; both are views on a page that was read for this row and its neighbours. */
+/** A key and its value. Both are views of a page buffer that neighboring rows share. */
 export type BboltRow = readonly [key: Uint8Array, value: Uint8Array];
 
 /** Page sizes that a file may have been written with, the most likely one first. */
 const PAGE_SIZES = [4096, 8192, 16384, 32768, 65536, 2048, 1024];
-/** A tree is never deeper: four levels hold two million pages. */
+/** The depth limit. No valid tree comes close, because four levels already hold two million pages. */
 const MAX_DEPTH = 32;
-/** Pages of one tree often follow each other: the read-ahead doubles up to here while they do. */
+/** The pages of a tree are often consecutive. While reads are sequential, the read-ahead doubles up to this size. */
 const MAX_READ_AHEAD_BYTES = 1024 * 1024;
 /** Rows are returned in slices of about this size, because a promise per page costs more than its rows do. */
 const SLICE_BYTES = 128 * 1024;
 
 /**
- * Reads the buckets of a bbolt file in key order. Only pages that the root leads to are looked at, because the
- * others hold leftovers of earlier transactions. Memory is bounded by one page for each level of the tree and
- * the read-ahead. Whatever breaks the format is a SnapshotError.
+ * Reads the buckets of a bbolt file in key order. It visits only pages that are reachable from the root, because the
+ * others hold stale data from earlier transactions. Memory use is limited to one page per tree level plus the
+ * read-ahead. Any format violation throws a SnapshotError.
  */
 export class BboltReader {
-  /** Bytes of the database, that is without a trailer. */
+  /** The size of the database, excluding any trailer. */
   readonly databaseBytes: number;
   readonly pageBytes: number;
   readonly #file: DiskFile;
@@ -47,7 +47,7 @@ export class BboltReader {
     this.databaseBytes = meta.pages * meta.pageBytes;
   }
 
-  /** Whether a file begins as a database does; what follows may still be damaged. */
+  /** Checks whether a file has a valid meta page. The rest of the file may still be corrupt. */
   static async isDatabase(file: DiskFile): Promise<boolean> {
     return (await readMetas(file)).length > 0;
   }
@@ -70,7 +70,7 @@ export class BboltReader {
     return names;
   }
 
-  /** The rows of a bucket, a slice at a time; none if there is no such bucket. */
+  /** Yields the rows of a bucket in slices. Yields nothing if the bucket does not exist. */
   async *rows(name: string): AsyncGenerator<readonly BboltRow[]> {
     for await (const bucket of this.#buckets())
       if (bucket.name === name) {
@@ -108,7 +108,7 @@ export class BboltReader {
     }
   }
 
-  /** The rows of leaves that lie close together in ascending order. One read fetches them. */
+  /** Returns the rows of the given leaves, using a single read. The IDs must be ascending and close together. */
   async leafRows(ids: readonly number[]): Promise<readonly BboltRow[]> {
     const first = must(ids[0]);
     await this.#read(first * this.pageBytes, (must(ids.at(-1)) + 1 - first) * this.pageBytes);
@@ -139,7 +139,7 @@ export class BboltReader {
     return root === 0 ? this.#inlineLeaf(value.subarray(BUCKET_HEADER_BYTES)) : this.#leaves(root);
   }
 
-  /** A small bucket is one leaf in the value itself. */
+  /** Yields the only leaf of a small bucket, which is stored inline in the bucket's value. */
   async *#inlineLeaf(bytes: Uint8Array): AsyncGenerator<Page> {
     const page = new Page(bytes, (reason) => this.#formatError(`inline bucket: ${reason}`));
     if (page.flags !== PageFlag.Leaf) throw this.#formatError("an inline bucket is not a leaf");
@@ -153,7 +153,7 @@ export class BboltReader {
     }
   }
 
-  /** All leaves below a page from left to right, with their keys checked to ascend throughout. */
+  /** Yields all leaves below a page from left to right, and checks that their keys are in ascending order. */
   async *#leaves(root: number): AsyncGenerator<Page> {
     const path: { page: Page; next: number }[] = [{ page: await this.#readPage(root), next: 0 }];
     let last: Uint8Array | undefined;
@@ -195,7 +195,10 @@ export class BboltReader {
     if (id < 2 || id >= this.#meta.pages) throw this.#formatError(`page ${id} is out of range`);
   }
 
-  /** A single jump, such as to a branch between two runs of leaves, keeps the read-ahead. */
+  /**
+   * Reads through the read-ahead buffer. A single jump, such as to a branch between two runs of leaves, keeps the
+   * buffer.
+   */
   async #read(position: number, length: number): Promise<Uint8Array> {
     let { start, bytes } = this.#readAhead;
     if (position < start || position + length > start + bytes.length) {
@@ -216,7 +219,7 @@ export class BboltReader {
   }
 }
 
-/** A logical page with all that it goes on over. */
+/** A logical page, including its overflow pages. */
 class Page {
   readonly flags: number;
   readonly count: number;
@@ -254,13 +257,16 @@ class Page {
     return [this.#bytes.subarray(start, keyEnd), this.#bytes.subarray(keyEnd, end)];
   }
 
-  /** The page that element i of a branch leads to. */
+  /** Returns the ID of the page that element i of a branch points to. */
   child(i: number): number {
     return getUint64(this.#view, PAGE_HEADER_BYTES + i * ELEMENT_BYTES + 8);
   }
 }
 
-/** The metas that are whole. The first one says where the second one is; without it, all page sizes are tried. */
+/**
+ * Reads the valid meta pages. The first one's page size locates the second. If the first is invalid, all page sizes are
+ * tried.
+ */
 async function readMetas(file: DiskFile): Promise<Meta[]> {
   const first = decodeMeta(await file.read(0, PAGE_HEADER_BYTES + 64));
   const metas = first ? [first] : [];

@@ -13,27 +13,29 @@ import {
   writePageHeader,
 } from "./bbolt-format.ts";
 
-/** A bucket whose only leaf is no larger lies in the root itself, as bbolt does it. */
+/** A bucket with a single leaf of at most this size is stored inline in the root, as in bbolt. */
 const INLINE_BYTES = PAGE_BYTES / 4;
-/** Pages 0 and 1 are the metas. */
+/** Pages 0 and 1 are the meta pages. */
 const FIRST_PAGE = 2;
 
-/** Gives the room for the next page, which is then filled. */
+/** Returns a buffer of the given size, which the writer fills with the next page. */
 export type PageAllocator = (bytes: number) => Uint8Array;
 
-/** What the metas say, and what is known only when all pages have been laid out. */
+/** The values for the meta pages. They are known only after all pages have been laid out. */
 export interface DatabaseLayout {
   readonly root: number;
   readonly pages: number;
-  /** A leaf of the bucket `key` takes rows until it has at least this size. */
+  /** Rows are added to a leaf of the bucket `key` until it has at least this size. */
   readonly minRecordLeafBytes?: number;
 }
 
 /**
- * Lays out a bbolt database from rows in key order, bottom up: a page goes out as soon as the one after it is full, and
- * what remains in memory is two pages for each level. Every branch has at least two children, without which bbolt
- * panics in a later deletion. The same rows always give the same pages, so a first pass without room for them tells
- * what the metas have to say, which stand at the beginning.
+ * Builds a bbolt database bottom-up from rows in key order. A page is written as soon as the page after it is full, so
+ * only two pages per level stay in memory. Every branch gets at least two children, because bbolt would otherwise panic
+ * on a later deletion.
+ *
+ * The meta pages come first in the file, but depend on the layout. The same rows always produce the same pages, so a
+ * first pass without an allocator can compute their values.
  */
 export class BboltWriter {
   readonly #allocate: PageAllocator | undefined;
@@ -42,26 +44,28 @@ export class BboltWriter {
   #rootPage: PageDraft | undefined;
   #nextPage = FIRST_PAGE;
 
-  /** Without room the pages are only counted. */
+  /** Without an allocator, the writer only counts pages. */
   constructor(allocate?: PageAllocator) {
     this.#allocate = allocate;
     this.#root = new TreeBuilder(this.#writePage);
   }
 
-  /** Begins the next bucket. Names must ascend; a bucket without rows is written too. */
+  /** Begins the next bucket. Names must be in ascending order. Empty buckets are written too. */
   beginBucket(name: string, minLeafBytes = 0): void {
     assert(this.#bucket === undefined || this.#bucket.name < name, "buckets come in the order of their names");
     this.#endBucket();
     this.#bucket = { name, tree: new TreeBuilder(this.#writePage, minLeafBytes) };
   }
 
-  /** The next row of the bucket. Keys must ascend; the arrays must not be changed afterwards. */
+  /**
+   * Adds a row to the current bucket. Keys must be in ascending order, and the arrays must not be modified afterwards.
+   */
   add(key: Uint8Array, value: Uint8Array): void {
     assert(key.length > 0, "bbolt has no empty keys");
     must(this.#bucket, "a bucket was begun").tree.add({ key, value, flags: 0, child: 0 });
   }
 
-  /** Ends a database without unused pages. */
+  /** Finishes the database, leaving no unused pages. */
   finish(): DatabaseLayout {
     this.endBuckets();
     const root = this.#nextPage;
@@ -98,7 +102,7 @@ export class BboltWriter {
     this.#bucket = undefined;
   }
 
-  /** Gives a page its id and its bytes. */
+  /** Assigns the next page ID and encodes the page. Returns the ID. */
   readonly #writePage = (page: PageDraft): number => {
     const id = this.#nextPage;
     const pages = Math.ceil(page.bytes / PAGE_BYTES);
@@ -108,13 +112,13 @@ export class BboltWriter {
   };
 }
 
-/** The first two pages. */
+/** Encodes the two meta pages. */
 export function encodeMetas({ root, pages }: DatabaseLayout): Uint8Array {
   const meta = { pageBytes: PAGE_BYTES, root, pages };
   return concatBytes([encodeMeta(0, { ...meta, transaction: 2 }), encodeMeta(1, { ...meta, transaction: 1 })]);
 }
 
-/** An element of a leaf (key, value, flags) or of a branch (first key below, child). */
+/** An element of a leaf (key, value and flags) or of a branch (a child and its first key). */
 interface Element {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -134,7 +138,7 @@ class PageDraft {
     this.flags = flags;
   }
 
-  /** Whether one more element belongs here. A branch takes two in any case. */
+  /** Checks whether the element can be added. A leaf always accepts its first element, and a branch its first two. */
   canFit(element: Element, minBytes: number): boolean {
     const { length } = this.elements;
     if (length < (this.flags === PageFlag.Branch ? 2 : 1)) return true;
@@ -146,7 +150,7 @@ class PageDraft {
     this.bytes += elementBytes(element);
   }
 
-  /** Takes the last element away, for the page that comes after. */
+  /** Removes and returns the last element, so that it can move to the next page. */
   removeLast(): Element {
     const element = must(this.elements.pop());
     this.bytes -= elementBytes(element);
@@ -158,13 +162,13 @@ function elementBytes({ key, value }: Element): number {
   return ELEMENT_BYTES + key.length + value.length;
 }
 
-/** One level of a tree: the page that is being filled, and the full one before it, kept back. */
+/** One level of a tree: the page that is being filled, and the previous full page, which is not written yet. */
 interface Level {
   current: PageDraft;
   full: PageDraft | undefined;
 }
 
-/** Builds one tree from its rows; `place` writes a page and returns its id. */
+/** Builds one tree from its rows. `writePage` writes a page and returns its ID. */
 class TreeBuilder {
   readonly #writePage: (page: PageDraft) => number;
   readonly #minLeafBytes: number;
@@ -189,13 +193,13 @@ class TreeBuilder {
     level.current.add(element);
   }
 
-  /** Writes a page and tells the level above. */
+  /** Writes a page and adds it to its parent level. */
   #writePageAt(depth: number, page: PageDraft): void {
     const { key } = must(page.elements[0]);
     this.#addAt(depth + 1, { key, value: NO_VALUE, flags: 0, child: this.#writePage(page) });
   }
 
-  /** Writes all that is left but the root, which it returns. */
+  /** Writes all remaining pages except the root, and returns the root. */
   finish(): PageDraft {
     for (let depth = 0; ; depth++) {
       const { current, full } = must(this.#levels[depth]);
@@ -208,7 +212,10 @@ class TreeBuilder {
   }
 }
 
-/** The last two pages of a level, or one if a branch would have but a single child and the one before but two. */
+/**
+ * Returns the last two pages of a level, rebalanced so that no branch has a single child. If the two branches have only
+ * three children in total, they are merged into one.
+ */
 function lastPages(full: PageDraft, last: PageDraft): readonly PageDraft[] {
   if (last.flags === PageFlag.Leaf || last.elements.length > 1) return [full, last];
   if (full.elements.length === 2) {
@@ -221,7 +228,10 @@ function lastPages(full: PageDraft, last: PageDraft): readonly PageDraft[] {
   return [full, balanced];
 }
 
-/** Elements first, then keys and values one after the other; positions count from each element's own start. */
+/**
+ * Encodes a page: the elements, followed by their keys and values. Each position is relative to the start of its
+ * element.
+ */
 function encodePage(page: PageDraft, id: number, bytes: Uint8Array): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const overflow = id === 0 ? 0 : bytes.length / PAGE_BYTES - 1;

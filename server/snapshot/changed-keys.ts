@@ -1,13 +1,16 @@
 import { hash } from "node:crypto";
 
-/** Of a key's fingerprint: at ten million keys two alike are less likely than one in 10^14. */
+/**
+ * The number of 32-bit words in a key's fingerprint. With ten million keys, the chance of a collision is below one in
+ * 10^14.
+ */
 const FINGERPRINT_WORDS = 3;
 const INITIAL_SLOTS = 1024;
 const MAX_LOAD_FACTOR = 0.7;
 
 type Fingerprint = readonly [first: number, second: number, third: number];
 
-/** Which row holds a key's newest version. */
+/** The revision of the row that holds a key's newest version. */
 export interface NewestRow {
   readonly main: number;
   readonly sub: number;
@@ -15,8 +18,8 @@ export interface NewestRow {
 }
 
 /**
- * The newest row of each key that was told. Made for many millions of keys of any length: a slot takes 24 bytes whatever
- * the key, where a Map of strings would take hundreds.
+ * Maps each added key to its newest row. It is designed for many millions of keys of any length: a slot always takes 24
+ * bytes, while an entry in a Map of strings would take hundreds.
  */
 export class ChangedKeys {
   #size = 0;
@@ -29,13 +32,13 @@ export class ChangedKeys {
     return this.#size;
   }
 
-  /** Rows of a key come in the order of their revisions, so the last one that was told is the newest. */
+  /** Sets a key's newest row, replacing any earlier one. A key's rows must be added in revision order. */
   set(key: Uint8Array, { main, sub, isTombstone }: NewestRow): void {
     if (this.#size >= this.#mains.length * MAX_LOAD_FACTOR) this.#grow();
     this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
   }
 
-  /** For rows that come newest first: notes the row unless the key has one. Returns whether it did. */
+  /** Sets the row unless the key already has one, for rows that arrive newest first. Returns whether it was set. */
   setIfAbsent(key: Uint8Array, { main, sub, isTombstone }: NewestRow): boolean {
     if (this.#size >= this.#mains.length * MAX_LOAD_FACTOR) this.#grow();
     const fingerprint = fingerprintOf(key);
@@ -72,7 +75,9 @@ export class ChangedKeys {
     this.#subs[slot] = sub;
   }
 
-  /** Where the key is, or the free slot where it would be. Revisions begin at 1: 0 means free. */
+  /**
+   * Returns the fingerprint's slot, or the free slot where it belongs. Revisions start at 1, so 0 marks a free slot.
+   */
   #findSlot(first: number, second: number, third: number): number {
     const slots = this.#mains.length;
     const fingerprints = this.#fingerprints;

@@ -4,15 +4,15 @@ import { BboltWriter, encodeMetas, type DatabaseLayout } from "./bbolt-writer.ts
 import { LayoutOverflowError } from "./reserved-layout.ts";
 import type { SnapshotRow } from "./snapshot-file.ts";
 
-/** Pages are handed on when there are about so many bytes of them; one with a large value may be larger. */
+/** Pages are yielded once about this many bytes are buffered. A page with a large value can make a chunk larger. */
 const CHUNK_BYTES = 256 * 1024;
 
-/** Rows in slices, by bucket and by key. */
+/** Slices of rows, ordered by bucket and then by key. */
 export type RowSlices = AsyncIterable<readonly SnapshotRow[]>;
 
 /**
- * The first pass over the rows: it finds out how large the database is and what it begins with. All the buckets named
- * are in it, also those without rows. Memory is bounded by one slice and a few pages, here and in `databasePieces`.
+ * Reads the rows once to compute the database's size and the values for its meta pages. The database includes all of
+ * `buckets`, even empty ones. Both here and in `databaseChunks`, memory use is limited to one slice and a few pages.
  */
 export async function layOutDatabase(
   buckets: readonly string[],
@@ -26,14 +26,14 @@ export async function layOutDatabase(
   return { ...writer.finish(), ...(minRecordLeafBytes > 0 && { minRecordLeafBytes }) };
 }
 
-/** Bytes of a whole database. */
+/** Returns the size of a database. */
 export function databaseBytes({ pages }: DatabaseLayout): number {
   return pages * PAGE_BYTES;
 }
 
 /**
- * Yields the database from its start, in pieces that are valid until the next one is requested. Throws a
- * LayoutOverflowError if the rows do not fit the layout, before it has yielded the whole size.
+ * Yields the database from its start. Each chunk is valid until the next one is requested. If the rows do not fit the
+ * layout, throws a LayoutOverflowError before it has yielded the full size.
  */
 export async function* databaseChunks(
   layout: DatabaseLayout,
@@ -67,7 +67,7 @@ export async function* databaseChunks(
   yield* buffer.drain();
 }
 
-/** Begins each bucket once, in order, when its first row or that of a later one comes. */
+/** Feeds rows to a writer. Begins each bucket once, in order, when a row of that bucket or a later one arrives. */
 class RowSequence {
   readonly #names: readonly string[];
   readonly #writer: BboltWriter;
@@ -101,13 +101,16 @@ class RowSequence {
   }
 }
 
-/** Memory for pages on their way out, used again after each piece: a fresh array a page would flood the heap. */
+/**
+ * Buffers outgoing pages. The memory is reused after each chunk, because a new array per page would put too much
+ * pressure on the heap.
+ */
 class PageBuffer {
   readonly #firstBlock = new Uint8Array(3 * CHUNK_BYTES);
   #blocks: { readonly bytes: Uint8Array; used: number }[] = [{ bytes: this.#firstBlock, used: 0 }];
   length = 0;
 
-  /** Room for a page that is to be overwritten whole. */
+  /** Returns space for a page. It is not zeroed, so the caller must overwrite all of it. */
   allocate(size: number): Uint8Array {
     let block = this.#blocks.at(-1);
     if (!block || block.used + size > block.bytes.length) {
@@ -119,7 +122,7 @@ class PageBuffer {
     return block.bytes.subarray(block.used - size, block.used);
   }
 
-  /** All that is filled; once it has been taken, the first block is used again. */
+  /** Yields all buffered pages, and then resets the buffer to reuse its first block. */
   *drain(): Generator<Uint8Array> {
     for (const { bytes, used } of this.#blocks) if (used > 0) yield bytes.subarray(0, used);
     this.#blocks = [{ bytes: this.#firstBlock, used: 0 }];

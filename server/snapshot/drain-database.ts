@@ -41,7 +41,10 @@ export async function* drainDatabase(file: DiskFile): AsyncGenerator<readonly Sn
   }
 }
 
-/** Takes one bit per page. Undefined if the leaves are not in key order. */
+/**
+ * Builds a bitmap of the leaf pages, with one bit per page. Returns undefined if the file does not store its leaves in
+ * key order.
+ */
 async function mapLeaves(reader: BboltReader): Promise<LeafMap | undefined> {
   const bits = new Uint8Array(Math.ceil(reader.databaseBytes / reader.pageBytes / 8));
   const spans: BucketSpan[] = [];

@@ -5,7 +5,10 @@ import type { DatabaseLayout } from "./bbolt-writer.ts";
 export const MIN_LEAF_BYTES = 128 * 1024;
 /** A branch holds 120 revisions. Counting half as many also covers the levels above it. */
 const LEAVES_PER_BRANCH = 60;
-/** For the last branch of each level, and for the tree of buckets, which a bucket with rows may reshape. */
+/**
+ * Extra pages for the last branch of each level, and for the tree of buckets, whose shape may change when a bucket gets
+ * rows.
+ */
 const SPARE_PAGES = 12;
 
 /** The number of rows in the bucket `key`, and the bytes of their keys and values. Either may be too high. */
@@ -20,9 +23,9 @@ export class LayoutOverflowError extends Error {}
 /**
  * Extends the layout of a database without records by enough pages for them.
  *
- * A bbolt file begins with its size. The exact size depends on the order of the rows' lengths, so finding it would take
- * a pass over all records. With leaves of many pages, the totals alone give a close upper bound. No branch points to
- * the pages that are left over, so bbolt treats them as free. It splits a large leaf when it first changes it.
+ * A bbolt file begins with its size. The exact size depends on the order of the rows' lengths, so computing it would
+ * require reading all records. With leaves of many pages, the totals alone give a close upper bound. No branch points
+ * to the unused pages, so bbolt treats them as free. bbolt splits a large leaf when it first modifies it.
  */
 export function reservedLayout({ root, pages }: DatabaseLayout, { rows, bytes }: RecordTotals): DatabaseLayout {
   const elementBytes = bytes + rows * ELEMENT_BYTES;

@@ -1,4 +1,4 @@
-/** The file is no snapshot, or a damaged one; it names the file. */
+/** Thrown when a file is not a snapshot or is corrupt. It carries the file's path. */
 export class SnapshotError extends Error {
   override readonly name = "SnapshotError";
   readonly file: string;

@@ -10,8 +10,8 @@ import { SnapshotError } from "./snapshot-error.ts";
 import { ChangedKeys } from "./changed-keys.ts";
 
 /**
- * A snapshot is a bbolt database with etcd's buckets. Saved to a file it ends with the SHA-256 of the database;
- * sent to a follower it does not. A file has that trailer if its size leaves 32 when divided by 512.
+ * A snapshot is a bbolt database with etcd's buckets. A saved snapshot ends with a trailer, the SHA-256 of the
+ * database. A snapshot that is sent to a follower does not. A file has a trailer if its size modulo 512 is 32.
  */
 
 /** One row of a snapshot. */
@@ -23,25 +23,29 @@ export interface SnapshotRow {
 
 const TRAILER_BYTES = 32;
 const TRAILER_UNIT_BYTES = 512;
-/** Hashing runs on the event loop: a piece of this size takes it well below a millisecond. */
+/** Hashing runs on the event loop. A chunk of this size blocks it for well under a millisecond. */
 const HASH_STEP_BYTES = 256 * 1024;
-/** Row keys: main revision, underscore, sub revision, and on a tombstone one more letter. */
+/** A row key is the main revision, an underscore and the sub revision. A tombstone's key has one more byte, "t". */
 const REVISION_KEY_BYTES = 17;
 const TOMBSTONE_KEY_BYTES = 18;
 const TOMBSTONE_SUFFIX = 0x74;
 
-/** Whether a file of this size ends with a hash: databases are whole pages. */
+/**
+ * Checks whether a file of this size has a trailer. The size is sufficient, because a database consists of whole pages.
+ */
 export function hasTrailer(fileBytes: number): boolean {
   return fileBytes % TRAILER_UNIT_BYTES === TRAILER_BYTES;
 }
 
-/** Compares the trailer with the database; a SnapshotError if there is none or it differs. */
+/** Verifies the database against its trailer. Throws a SnapshotError if the trailer is missing or does not match. */
 export async function verifyTrailer(file: DiskFile): Promise<void> {
   const { expected, actual } = await trailerHashes(file);
   if (!equalBytes(expected, actual)) throw new SnapshotError("its hash does not match its content", file.path);
 }
 
-/** The hash that the trailer says and the one that the database has; a SnapshotError if there is no trailer. */
+/**
+ * Returns the hash in the trailer and the computed hash of the database. Throws a SnapshotError if there is no trailer.
+ */
 export async function trailerHashes(
   file: DiskFile,
 ): Promise<{ readonly expected: Uint8Array; readonly actual: Uint8Array }> {
@@ -51,7 +55,7 @@ export async function trailerHashes(
   return { expected, actual: await hashFilePrefix(file, size - TRAILER_BYTES) };
 }
 
-/** The SHA-256 of the first bytes of a file. */
+/** Computes the SHA-256 of the first `bytes` bytes of a file. */
 export async function hashFilePrefix(file: DiskFile, bytes: number): Promise<Uint8Array> {
   const hash = createHash("sha256");
   const readBuffer = new Uint8Array(HASH_STEP_BYTES);
@@ -60,27 +64,30 @@ export async function hashFilePrefix(file: DiskFile, bytes: number): Promise<Uin
   return new Uint8Array(hash.digest());
 }
 
-/** All rows of a database, by bucket and by key, a slice at a time. */
+/** Yields all rows of a database in slices, ordered by bucket and then by key. */
 export async function* readDatabase(file: DiskFile): AsyncGenerator<readonly SnapshotRow[]> {
   const reader = await BboltReader.open(file);
   for (const bucket of await reader.buckets())
     for await (const rows of reader.rows(bucket)) yield rows.map(([key, value]) => ({ bucket, key, value }));
 }
 
-/** What `etcdutl snapshot status` says about a file. */
+/** The output of `etcdutl snapshot status`. */
 export interface SnapshotStatus {
   /** CRC-32C over bucket names, keys and values. */
   readonly hash: number;
   readonly revision: Revision;
-  /** User keys that are not deleted. */
+  /** The number of user keys that are not deleted. */
   readonly totalKey: number;
-  /** Bytes of the database without trailer. */
+  /** The size of the database in bytes, excluding the trailer. */
   readonly totalSize: number;
   /** The storage version; empty in files before 3.6. */
   readonly version: string;
 }
 
-/** Reads a whole database as etcdutl does. Holds a fingerprint of each user key in memory; everything else is bounded. */
+/**
+ * Computes the status by reading the whole database, as etcdutl does. Memory use is bounded, except for one fingerprint
+ * per user key.
+ */
 export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   const reader = await BboltReader.open(file);
   const buckets = await reader.buckets();
@@ -110,7 +117,10 @@ function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: Chan
   return main;
 }
 
-/** The user's key in a row of bucket key (field 1 of mvccpb.KeyValue, a view); empty if it is not there. */
+/**
+ * Returns a view of the user key in a row of the bucket `key` (field 1 of mvccpb.KeyValue). It is empty if the field is
+ * missing.
+ */
 export function userKey(file: DiskFile, value: Uint8Array): Uint8Array {
   const reader = new WireReader(value);
   try {

@@ -2,27 +2,27 @@ import type { Index } from "../base/ids.ts";
 import type { Entry } from "../proto/raft-message.ts";
 import type { WalItem } from "./wal-contents.ts";
 
-/** Who takes the entries of a log. */
+/** Receives the committed entries of a log. */
 export interface EntryVisitor {
-  /** The next committed entry; indexes ascend. */
+  /** Receives the next committed entry, in index order. */
   readonly entry: (entry: Entry) => void;
-  /** Committed entries that the log does not hold (any more), because a snapshot stands for them. */
+  /** Receives a range of committed indexes that the log does not hold, because a snapshot covers them. */
   readonly gap: (from: Index, to: Index) => void;
 }
 
 /**
- * Picks the committed entries out of a log's items, each once and in order. An entry that was written is held back
- * until a hard state says that it is committed: until then a later one may replace it. So memory holds no more than
- * the entries that were uncommitted at one time.
+ * Extracts the committed entries from a log's items, each once and in order. An entry is buffered until a hard state
+ * shows it as committed, because a later entry may replace it before then. Memory use is therefore limited to the
+ * entries that were uncommitted at the same time.
  */
 export class CommittedEntries {
   readonly #visitor: EntryVisitor;
-  /** Consecutive; they follow what has been handed on. */
+  /** The consecutive entries that follow `#deliveredIndex`. */
   #pending: Entry[] = [];
   #deliveredIndex: Index;
   #commit: Index = 0;
 
-  /** Entries up to `after` are taken as known. */
+  /** Entries up to and including `after` are skipped. */
   constructor(visitor: EntryVisitor, after: Index = 0) {
     this.#visitor = visitor;
     this.#deliveredIndex = after;
@@ -34,17 +34,17 @@ export class CommittedEntries {
     else if (item.kind === "snapshot") this.#skipTo(item.snapshot.index);
   };
 
-  /** The last index that was handed on or skipped. */
+  /** The last index that was delivered to the visitor or skipped. */
   get deliveredIndex(): Index {
     return this.#deliveredIndex;
   }
 
-  /** Written and not known to be committed. */
+  /** The entries that were written but are not known to be committed. */
   get uncommitted(): readonly Entry[] {
     return this.#pending;
   }
 
-  /** Once all has been read: the indexes that were committed but not found; undefined if there is none. */
+  /** Returns the range of committed indexes that were not found, if any. Call it after all items have been read. */
   finish(): { readonly from: Index; readonly to: Index } | undefined {
     this.#commitTo(this.#commit);
     return this.#commit > this.#deliveredIndex ? { from: this.#deliveredIndex + 1, to: this.#commit } : undefined;
@@ -54,7 +54,7 @@ export class CommittedEntries {
     if (entry.index <= this.#deliveredIndex) return;
     const position = entry.index - this.#deliveredIndex - 1;
     if (position < this.#pending.length) this.#pending.length = position;
-    // A log whose first segments were released begins later.
+    // A log whose first segments were released starts at a later index.
     else if (position > this.#pending.length) this.#skipTo(entry.index - 1);
     this.#pending.push({ ...entry, data: entry.data?.slice() });
   }
@@ -69,7 +69,7 @@ export class CommittedEntries {
     }
   }
 
-  /** A snapshot that goes beyond what the log holds stands for all up to its index. */
+  /** Reports a gap up to `index` if that is beyond the entries read so far, because a snapshot covers that range. */
   #skipTo(index: Index): void {
     const last = this.#pending.at(-1)?.index ?? this.#deliveredIndex;
     if (index <= last) return;

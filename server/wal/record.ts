@@ -7,38 +7,45 @@ import type { ConfState, Entry, HardState } from "../proto/raft-message.ts";
 import { varintSize, WireReader, WireWriter } from "../proto/wire.ts";
 
 /**
- * Records and frames of etcd's WAL. A frame is 8 bytes of length, a record, and zeros up to the next multiple of
- * 8, so that a length never lies across two sectors. The length is little endian; its low 56 bits count the
- * record's bytes; if there is padding, the highest bit is set and the next-lower bits of the top byte count it.
- * A record is walpb.Record: 1 type, 2 CRC-32C over the data of all records so far, 3 data.
+ * The record types of etcd's WAL.
+ *
+ * A frame is an 8-byte length field, a record, and zero padding to a multiple of 8, so that a length field never spans
+ * two sectors. The field is little-endian, and its low 56 bits hold the record's size. If there is padding, the highest
+ * bit is set and the low three bits of the top byte hold the padding's size.
+ *
+ * A record is a walpb.Record. Field 1 is the type, field 2 the CRC-32C of the data of all records so far, and field 3
+ * the data.
  */
 export const RecordType = { Metadata: 1, Entry: 2, State: 3, Crc: 4, Snapshot: 5 } as const;
 
-/** Bytes of a frame before the record. */
+/** The size of the length field that precedes a record. */
 export const FRAME_HEADER_BYTES = 8;
 
-/** The marker that a snapshot at this place in the log is on disk; only the very first one has no ConfState. */
+/** A marker showing that the snapshot at this log position is on disk. Only a log's initial marker has no ConfState. */
 export interface WalSnapshot {
   readonly index: Index;
   readonly term: Term;
   readonly confState: ConfState | undefined;
 }
 
-/** One record as it was read. */
+/** A decoded record. */
 export interface WalRecord {
   readonly type: number;
   readonly crc: number;
   readonly data: Uint8Array;
 }
 
-/** Tag and one-byte type, tag and longest CRC, tag of the data: what precedes the length of the data at most. */
+/**
+ * The maximum size of a record before its data length: the type's tag and value, the CRC's tag and value, and the
+ * data's tag.
+ */
 const RECORD_HEADER_BYTES = 2 + 1 + 5 + 1;
 const NO_DATA = new Uint8Array();
-/** A buffer that one large batch has grown beyond this is not kept. */
+/** A buffer that a large batch has grown beyond this size is not reused. */
 const MAX_RETAINED_BUFFER_BYTES = 4 * 1024 * 1024;
 const INITIAL_BUFFER_BYTES = 64 * 1024;
 
-/** Gathers the frames of one batch in one buffer that it reuses, and carries the CRC chain from batch to batch. */
+/** Encodes the frames of a batch into a reusable buffer, and carries the running CRC from batch to batch. */
 export class RecordWriter {
   #writer = new WireWriter(new Uint8Array(INITIAL_BUFFER_BYTES));
   #length = 0;
@@ -48,17 +55,17 @@ export class RecordWriter {
     this.#crc = crc;
   }
 
-  /** The chain's value after all records so far. */
+  /** The running CRC of all records so far. */
   get crc(): number {
     return this.#crc;
   }
 
-  /** Bytes gathered so far. */
+  /** The size of the current batch in bytes. */
   get length(): number {
     return this.#length;
   }
 
-  /** The batch: valid until `clear`. */
+  /** The encoded batch. It is valid until `clear` is called. */
   get bytes(): Uint8Array {
     return this.#writer.buffer.subarray(0, this.#length);
   }
@@ -88,7 +95,7 @@ export class RecordWriter {
     this.#writeRecord(RecordType.Snapshot, encodeWalSnapshot(snapshot));
   }
 
-  /** Opens a segment: from here on the chain continues what the segment before has ended with. */
+  /** Writes the CRC record that starts a segment. It carries over the running CRC from the previous segment. */
   crcRecord(): void {
     this.#reserve(FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + 7);
     this.#writer.position = this.#length + FRAME_HEADER_BYTES;
@@ -101,7 +108,7 @@ export class RecordWriter {
     this.#finishRecord(type, data.length);
   }
 
-  /** Places the writer where the data belongs if the CRC takes its usual 5 bytes. */
+  /** Positions the writer at the start of the record's data, assuming that the CRC takes its usual 5 bytes. */
   #beginData(size: number): WireWriter {
     const headerBytes = FRAME_HEADER_BYTES + RECORD_HEADER_BYTES + varintSize(size);
     this.#reserve(headerBytes + size + 7);
@@ -160,7 +167,7 @@ export function frameSize(bytes: Uint8Array, position: number): { recordBytes: n
   return { recordBytes, padBytes: last >= 0x80 ? last & 7 : 0 };
 }
 
-/** Reads the record in [from, to); a WireError if it is none. */
+/** Decodes the record in [from, to). Throws a WireError if it is malformed. */
 export function decodeRecord(bytes: Uint8Array, from: number, to: number): WalRecord {
   const reader = new WireReader(bytes, from, to);
   let type = 0;

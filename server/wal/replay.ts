@@ -9,27 +9,27 @@ import { WalError } from "./wal-error.ts";
 
 /** How much of a segment is in memory at a time; a record that is longer is read whole. */
 const WINDOW_BYTES = 1024 * 1024;
-/** The unit that a disk writes whole or not at all: etcd's minSectorSize. */
+/** The unit that a disk writes atomically (etcd's minSectorSize). */
 const SECTOR_BYTES = 512;
 
-/** Where the log ends: the chain's value, and the place in the last segment after the last good record. */
+/** The end of the log: the running CRC, and the offset after the last valid record in the last segment. */
 export interface LogEnd {
   readonly crc: number;
   readonly offset: number;
-  /** Whether a write that was cut short lies behind that place. */
+  /** Whether a torn write follows that offset. */
   readonly isTorn: boolean;
 }
 
 /**
- * Takes one record with the place where its frame begins; its data is a view that must be copied to be kept long. Once it
- * answers "enough", nothing more is read.
+ * Receives a record and the file and offset of its frame. The record's data is a view, so copy it to retain it.
+ * Returning "enough" stops the replay.
  */
 export type RecordVisitor = (record: WalRecord, file: string, offset: number) => unknown;
 
 /**
- * Reads segments in order and checks the CRC chain through them. The last segment may end in a torn write: in a
- * record that the file is too short for, or in a bad record with an all-zero sector. That is the end of the log.
- * Any other damage is a WalError (etcd storage/wal/decoder.go, repair.go).
+ * Reads segments in order and verifies the running CRC across them. The last segment may end in a torn write, which is
+ * either a record that extends past the end of the file or an invalid record with an all-zero sector. A torn write
+ * marks the end of the log. Any other corruption throws a WalError (etcd storage/wal/decoder.go, repair.go).
  */
 export async function replaySegments(
   disk: Disk,
@@ -50,7 +50,7 @@ export async function replaySegments(
   return end;
 }
 
-/** How a segment ends, or where its reading was ended. */
+/** The end of a segment, or the position at which the visitor stopped the replay. */
 interface SegmentEnd extends LogEnd {
   readonly isStopped?: boolean;
 }
@@ -87,7 +87,10 @@ async function replaySegment(
   }
 }
 
-/** A frame in memory: the record lies in bytes[from, to), padding follows up to `end` in the file. */
+/**
+ * A frame in memory. The record is bytes[from, to). `offset` and `end` are the frame's bounds in the file, including
+ * padding.
+ */
 interface Frame {
   readonly bytes: Uint8Array;
   readonly from: number;
@@ -97,7 +100,10 @@ interface Frame {
   readonly end: number;
 }
 
-/** The frame at the offset, how the log ends there, or how many bytes from there on the window has to hold first. */
+/**
+ * Returns the frame at `offset`, or "end" or "torn" if the segment ends there. Returns a number if the window must
+ * first load that many bytes from `offset`.
+ */
 function readFrame(window: ReadWindow, offset: number, isLast: boolean): Frame | "end" | "torn" | number {
   if (offset >= window.size) return "end";
   const remainingBytes = window.size - offset;
@@ -117,11 +123,13 @@ function readFrame(window: ReadWindow, offset: number, isLast: boolean): Frame |
   return { bytes: window.bytes, from, to: from + recordBytes, padBytes, offset, end: offset + total };
 }
 
-/** The record with the chain's new value in it, or undefined if it is bad. */
+/**
+ * Decodes a record and verifies its CRC, which becomes the new running CRC. Returns undefined if the record is invalid.
+ */
 function checkRecord({ bytes, from, to }: Frame, crc: number): WalRecord | undefined {
   const record = tryDecode(bytes, from, to);
   if (record === undefined) return undefined;
-  // The first segment that is read continues a chain whose beginning is not at hand: 0 matches anything.
+  // The running CRC before the first segment of a replay is unknown, so 0 matches any value.
   if (record.type === RecordType.Crc) return crc === 0 || crc === record.crc ? record : undefined;
   return crc32c(record.data, crc) === record.crc ? record : undefined;
 }
@@ -135,7 +143,7 @@ function tryDecode(bytes: Uint8Array, from: number, to: number): WalRecord | und
   }
 }
 
-/** Whether a sector, or what the frame has of it, was never written. */
+/** Checks whether the frame's part of any sector is all zeros, which indicates that it was never written. */
 function isTorn({ bytes, from, to, padBytes, offset }: Frame): boolean {
   const end = to + padBytes;
   let fileOffset = offset + FRAME_HEADER_BYTES;
@@ -164,7 +172,7 @@ class ReadWindow {
     return this.#file.path;
   }
 
-  /** Makes [offset, offset + length) present. The file must reach that far. */
+  /** Loads at least [offset, offset + length). The file must contain that range. */
   async moveTo(offset: number, length: number): Promise<void> {
     const readBytes = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
     this.bytes = new Uint8Array(await this.#file.read(offset, readBytes));

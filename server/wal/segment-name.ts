@@ -1,6 +1,6 @@
 import type { Index } from "../base/ids.ts";
 
-/** A segment file: its place in the sequence and the index of the first entry that may be in it. */
+/** A segment's file name, its sequence number, and the index of the first entry that it may hold. */
 export interface SegmentName {
   readonly file: string;
   readonly sequence: number;
@@ -9,7 +9,7 @@ export interface SegmentName {
 
 const PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 
-/** etcd's name of a segment: two numbers of 16 hexadecimal digits. */
+/** Returns a segment's name in etcd's format: two numbers of 16 hexadecimal digits. */
 export function segmentName(sequence: number, firstIndex: Index): SegmentName {
   return { file: `${hex(sequence)}-${hex(firstIndex)}.wal`, sequence, firstIndex };
 }
@@ -18,7 +18,7 @@ function hex(value: number): string {
   return value.toString(16).padStart(16, "0");
 }
 
-/** The segments among the files of a folder, oldest first; other files are left out. */
+/** Parses the segment names in a list of files and returns them oldest first. Ignores other files. */
 export function parseSegmentNames(files: readonly string[]): SegmentName[] {
   return files
     .map((file) => PATTERN.exec(file))
@@ -32,9 +32,9 @@ export function parseSegmentNames(files: readonly string[]): SegmentName[] {
 }
 
 /**
- * The segments that are needed to read all entries after `index`, and the marker of a snapshot at `index`.
- * First indexes may step back where a new leader has overwritten entries, so the newest segment that starts at
- * or before `index` counts. Undefined if all of them start later.
+ * Returns the segments needed to read all entries after `index` and the marker of a snapshot at `index`. First indexes
+ * can decrease where a new leader has overwritten entries, so the result begins with the newest segment that starts at
+ * or before `index`. Returns undefined if all segments start later.
  */
 export function segmentsFrom(segments: readonly SegmentName[], index: Index): SegmentName[] | undefined {
   const first = segments.findLastIndex((segment) => segment.firstIndex <= index);

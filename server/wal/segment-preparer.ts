@@ -2,10 +2,10 @@ import { join } from "node:path";
 import type { Disk, DiskFile } from "../ports/disk.ts";
 import { DiskError } from "../ports/disk-error.ts";
 
-/** The name of the segment to come; readers of a WAL pass over files that end so. */
+/** The temporary name of the next segment. WAL readers ignore files with this extension. */
 export const PREPARED_FILE = "0.tmp";
 
-/** Makes the next segment before it is needed, so that a full segment does not hold up the log. */
+/** Creates the next segment in advance, so that switching segments does not delay appends. */
 export class SegmentPreparer {
   readonly #disk: Disk;
   readonly #path: string;
@@ -18,15 +18,18 @@ export class SegmentPreparer {
     this.#segmentBytes = segmentBytes;
   }
 
-  /** Begins in the background, unless it has begun. */
+  /** Starts preallocating in the background, unless that has already started. */
   start(): void {
     if (this.#next) return;
     this.#next = this.#preallocate();
-    // A failure counts once the segment is needed.
+    // `take` reports a failure when the segment is needed.
     this.#next.catch(() => {});
   }
 
-  /** The next segment, under its temporary name. Space is reserved only if it was begun early enough, and there was room then. */
+  /**
+   * Returns the next segment under its temporary name. It is preallocated only if `start` was called and the disk had
+   * enough free space at that time.
+   */
   async take(): Promise<{ readonly file: DiskFile; readonly path: string; readonly isReserved: boolean }> {
     const next = this.#next;
     this.#next = undefined;
@@ -34,7 +37,7 @@ export class SegmentPreparer {
     return { file: reserved ?? (await this.#createFile(false)), path: this.#path, isReserved: reserved !== undefined };
   }
 
-  /** Removes what was prepared, also by an earlier process. */
+  /** Removes the prepared file, including one left by an earlier process. */
   async discard(): Promise<void> {
     const file = await this.#next?.catch(() => undefined);
     this.#next = undefined;
@@ -42,7 +45,10 @@ export class SegmentPreparer {
     await this.#disk.remove(this.#path);
   }
 
-  /** Without room for all of it nothing is taken: the log and the store need what is left, and there may be more soon. */
+  /**
+   * Preallocates a segment. If it does not fit, releases the partial allocation: the log and the store need the
+   * remaining space, and more may become free soon.
+   */
   async #preallocate(): Promise<DiskFile | undefined> {
     try {
       return await this.#createFile(true);

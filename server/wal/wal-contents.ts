@@ -10,47 +10,47 @@ import { type LogEnd, replaySegments } from "./replay.ts";
 import { type SegmentName, parseSegmentNames, segmentsFrom } from "./segment-name.ts";
 import { WalError } from "./wal-error.ts";
 
-/** What a record says, decoded. */
+/** The decoded content of a record. */
 export type WalItem =
   | { readonly kind: "metadata"; readonly metadata: Uint8Array }
   | { readonly kind: "entry"; readonly entry: Entry }
   | { readonly kind: "hard-state"; readonly hardState: HardState }
   | { readonly kind: "snapshot"; readonly snapshot: WalSnapshot };
 
-/** Where reading begins: a snapshot that the log has the marker of. The log's own beginning is {0, 0}. */
+/** The position at which reading starts. The log must have a snapshot marker for it. The start of the log is {0, 0}. */
 export interface LogPosition {
   readonly index: Index;
   readonly term: Term;
 }
 
-/** What a log says after a snapshot. */
+/** The contents of a log after a snapshot. */
 export interface WalContents {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
-  /** Consecutive from the snapshot on; some of the last may not be committed. */
+  /** The consecutive entries after the snapshot. The last ones may be uncommitted. */
   readonly entries: readonly Entry[];
-  /** Markers in the segments read that are no newer than the commit index: their snapshots are valid. */
+  /** The valid snapshot markers in the segments that were read, meaning those at or below the commit index. */
   readonly snapshots: readonly WalSnapshot[];
 }
 
 /**
- * Reads all items of a log one after the other, without changing anything and in bounded memory; a torn tail is
- * its end. Byte strings may be views on what was read. Entries come as they were written: a later one replaces all from its index on.
- * A visitor that answers "enough" gets no more.
+ * Reads all items of a log in order, in bounded memory and without modifying it. Reading stops at a torn tail, or when
+ * the visitor returns "enough". Byte arrays may be views of the read buffer. Entries arrive in write order, so a later
+ * entry replaces all earlier ones from its index on.
  */
 export async function readWal(disk: Disk, folder: string, visit: (item: WalItem) => unknown): Promise<LogEnd> {
   const segments = requireConsecutive(folder, await existingSegments(disk, folder));
   return replaySegments(disk, folder, segments, (record, file, offset) => visit(decodeItem(record, file, offset)));
 }
 
-/** All segments of the folder, oldest first; a WalError if there is none. */
+/** Lists the segments in the folder, oldest first. Throws a WalError if there are none. */
 export async function existingSegments(disk: Disk, folder: string): Promise<readonly SegmentName[]> {
   const segments = parseSegmentNames(await disk.list(folder));
   if (segments.length === 0) throw new WalError("no segment found", folder);
   return segments;
 }
 
-/** The segments needed to read from an index on, without a gap in their sequence. */
+/** Returns the segments needed to read from an index on. Throws a WalError if one is missing. */
 export function neededSegments(folder: string, segments: readonly SegmentName[], from: Index): readonly SegmentName[] {
   const needed = segmentsFrom(segments, from);
   if (needed === undefined) throw new WalError(`no segment covers index ${from}`, folder);
@@ -64,7 +64,9 @@ function requireConsecutive(folder: string, segments: readonly SegmentName[]): r
   return segments;
 }
 
-/** The checksum covers the data but not the type of a record: a damaged type shows here, if at all. */
+/**
+ * Decodes a record's data. The checksum does not cover the record's type, so a corrupt type can only be detected here.
+ */
 function decodeItem(record: WalRecord, file: string, offset: number): WalItem {
   try {
     return decodeByType(record, file, offset);
@@ -83,7 +85,7 @@ function decodeByType({ type, data }: WalRecord, file: string, offset: number): 
       return { kind: "entry", entry: decodeEntry(data) };
     case RecordType.State: {
       const hardState = decodeHardState(data);
-      // An entry would pass for a hard state, too, but for the bytes that a hard state does not have.
+      // An entry also decodes as a hard state. Re-encoding detects this, because an entry has additional bytes.
       if (!equalBytes(encodeHardState(hardState), data)) throw new WireError("not a valid hard state");
       return { kind: "hard-state", hardState };
     }
@@ -102,7 +104,7 @@ export class WalCollector {
   readonly #entries: Entry[] = [];
   readonly #snapshots: WalSnapshot[] = [];
   #isMarkerFound = false;
-  /** The index after which a new segment begins: of the last entry or, if it is ahead, of the last snapshot. */
+  /** The index of the last entry or of the last snapshot, whichever is ahead. A new segment starts after it. */
   lastIndex: Index = 0;
 
   constructor(from: LogPosition) {
@@ -149,7 +151,7 @@ export class WalCollector {
     this.#entries.push(entry);
   }
 
-  /** Everything, once all has been read; `folder` is for the errors. */
+  /** Validates and returns the contents after all records have been read. `folder` is used in error messages. */
   finish(folder: string): WalContents {
     const { index, term } = this.#from;
     const last = index + this.#entries.length;

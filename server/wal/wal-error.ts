@@ -1,6 +1,9 @@
 import { ExplainedError } from "../base/explained-error.ts";
 
-/** The write-ahead log cannot be used as it is. Nothing has been changed; it names the file and the place in it. */
+/**
+ * Thrown when the write-ahead log is unusable. It carries the file and offset of the problem. No files have been
+ * modified.
+ */
 export class WalError extends ExplainedError {
   override readonly name = "WalError";
   readonly file: string;
