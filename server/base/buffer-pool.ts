@@ -1,25 +1,34 @@
 import { freeNow } from "./free-now.ts";
 
 /**
- * Buffers for large answers, which are used again once they have left. An answer that waits for its client grows old, and V8 frees old
- * buffers only by collecting the whole heap: a member that served lists of a megabyte spent half of its time on that.
+ * A pool of buffers for large responses, which are reused once the response has been sent. A response that waits for
+ * its client is promoted to the old generation, and V8 frees old buffers only in a full collection. Without the pool, a
+ * member that serves 1 MB lists spends half of its time on those collections.
  *
- * A buffer that is not given back is garbage like any other, and so is one that nobody has borrowed again by the next full collection.
+ * A buffer that is never released is garbage collected like any other. So is a pooled buffer that has not been borrowed
+ * again by the next full collection.
  */
 
-/** Shorter ones die young. */
+/** Shorter buffers are not pooled, because they are collected in the young generation. */
 const MIN_POOLED_BYTES = 64 * 1024;
-/** Longer buffers are never pooled. They are freed when they are given back, so that they do not pile up as garbage. */
+/**
+ * Longer buffers are never pooled. They are freed when they are released, so that they do not accumulate as garbage.
+ */
 export const MAX_POOLED_BYTES = 16 * 1024 * 1024;
-/** Sizes from one power of two to the next: a buffer is at most an eighth larger than what it holds. */
+/**
+ * The number of size classes from one power of two to the next. A buffer is at most an eighth larger than its contents.
+ */
 const SIZE_CLASSES_PER_DOUBLING = 8;
-/** Of one size. */
+/** The maximum number of free buffers per size class. */
 const MAX_FREE_PER_SIZE = 256;
 
 const borrowed = new WeakSet<Uint8Array>();
 const freeBySize = new Map<number, WeakRef<ArrayBufferLike>[]>();
 
-/** An array of this length that holds anything, be it what another client was told: every byte has to be written. */
+/**
+ * Returns an uninitialized array of this length. It may still hold another client's response, so the caller must write
+ * every byte.
+ */
 export function borrowBuffer(length: number): Uint8Array {
   if (length < MIN_POOLED_BYTES) return Buffer.allocUnsafe(length);
   const step = length > MAX_POOLED_BYTES ? 1 : 2 ** (31 - Math.clz32(length)) / SIZE_CLASSES_PER_DOUBLING;
@@ -29,19 +38,22 @@ export function borrowBuffer(length: number): Uint8Array {
   return bytes;
 }
 
-/** Whether this very array is to be given back. A view on a part of it is not. */
+/** Checks whether this exact array is borrowed and should be released. A view on a part of it does not count. */
 export function isBorrowedBuffer(bytes: Uint8Array): boolean {
   return bytes.length >= MIN_POOLED_BYTES && borrowed.has(bytes);
 }
 
-/** Returns a view on a part of a borrowed array. From then on, that view is the array to give back. */
+/** Returns a view on a part of a borrowed array. From then on, that view is the array to release. */
 export function narrowBorrowedBuffer(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const part = bytes.subarray(start, end);
   if (borrowed.delete(bytes)) borrowed.add(part);
   return part;
 }
 
-/** Nobody reads the array any more, nor any view on it. Other arrays than borrowed ones are passed over. */
+/**
+ * Returns a borrowed array to the pool. Neither the array nor any view on it may be read afterward. Arrays that were
+ * not borrowed are ignored.
+ */
 export function releaseBuffer(bytes: Uint8Array): void {
   if (!borrowed.delete(bytes)) return;
   const { buffer } = bytes;

@@ -1,7 +1,10 @@
-/** Up to so many bytes a loop compares faster than a call into Node. */
+/** Up to this many bytes, a loop compares faster than a call into Node. */
 const MAX_LOOPED_BYTES = 64;
 
-/** Bytewise order of two byte strings, the order of every key in the house: negative, zero or positive. */
+/**
+ * Compares two arrays in bytewise order, which is the order of all keys. Returns a negative number, zero or a positive
+ * number.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const commonLength = Math.min(a.length, b.length);
   if (commonLength > MAX_LOOPED_BYTES) return Buffer.compare(a, b);
@@ -12,12 +15,12 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** Whether two byte strings are the same. */
+/** Checks whether two arrays hold the same bytes. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && compareBytes(a, b) === 0;
 }
 
-/** One fresh array with all the parts one after the other. */
+/** Concatenates the parts into a new array. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -36,7 +39,10 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   return true;
 }
 
-/** The same memory, but not as a Buffer, whose `slice` is no copy: who keeps a key would keep all that came with it. */
+/**
+ * Returns a plain Uint8Array over the same memory. A Buffer's `slice` does not copy, so code that keeps a key sliced
+ * from a Buffer would keep the entire Buffer alive.
+ */
 export function plainBytes({ buffer, byteOffset, length }: Uint8Array): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }

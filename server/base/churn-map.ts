@@ -1,14 +1,18 @@
-/** Insertions after which the map is made anew, and at least as many as a copy costs. */
+/**
+ * The map is re-created after this many insertions. A map with more entries waits for as many insertions as it has
+ * entries, which amortizes the copy.
+ */
 const RECREATE_AFTER_INSERTIONS = 256;
-/** A larger map holds what lives long anyway, and would take too long to copy. */
+/** A larger map is not re-created. Its entries are long-lived anyway, and copying them would take too long. */
 const MAX_RECREATED_SIZE = 2048;
 
 /**
- * A map for what comes and goes by the thousand each second, such as calls under way.
+ * A map for short-lived entries that are added and deleted thousands of times per second, such as calls in progress.
  *
- * V8 replaces a map's table as deletions pile up. Once a table is in the old generation, so are all that follow it, and those that are
- * out of use keep their entries alive until a full collection: every call is promoted, with all that hangs on it. A fresh map begins
- * young again.
+ * V8 replaces a map's table as deletions accumulate. Once a table is in the old generation, so are all its successors,
+ * and discarded tables keep their entries alive until a full collection. Every call would then be promoted, along with
+ * everything that it references. This class periodically re-creates the map, because a new map starts in the young
+ * generation.
  */
 export class ChurnMap<K, V> {
   #map = new Map<K, V>();
@@ -31,12 +35,12 @@ export class ChurnMap<K, V> {
     this.#map.set(key, value);
   }
 
-  /** Whether it was there. */
+  /** Deletes the key, and returns whether it was present. */
   delete(key: K): boolean {
     return this.#map.delete(key);
   }
 
-  /** In the order of insertion. Entries may be deleted meanwhile, but not added. */
+  /** Returns the values in insertion order. Entries may be deleted during the iteration, but not added. */
   values(): MapIterator<V> {
     return this.#map.values();
   }

@@ -1,50 +1,57 @@
 import type { MinorVersion } from "./minor-version.ts";
 
 /**
- * All that differs between the releases of etcd that a member can stand in for (--compatibility). None of it changes what an entry of
- * the log does to the state, so members of one cluster may differ.
+ * The differences between the etcd releases that a member can be compatible with (--compatibility). None of them
+ * changes how a log entry affects the state, so members of one cluster may use different modes.
  */
 export interface Compatibility {
-  /** What the member says that it is; clients choose features by it. */
+  /** The version that the member reports. Clients use it to choose features. */
   readonly version: string;
-  /** The highest cluster version and storage version that it works with. */
+  /** The highest cluster version and storage version that the member supports. */
   readonly release: MinorVersion;
-  /** Whether a keys-only range tells the keys' leases. One that is sorted by value always does. */
+  /** Whether a keys-only range returns the keys' leases. A range that is sorted by value always returns them. */
   readonly keysOnlyHasLease: boolean;
-  /** What a put in a txn is refused for when neither its key nor its lease exists. */
+  /** Which of the two is reported as missing when neither the key nor the lease of a put in a transaction exists. */
   readonly txnPutReportsMissing: "key" | "lease";
   readonly authStatusNeedsRoot: boolean;
-  /** What follows an alarm in the errors of Status. */
+  /** The text that follows an alarm in the errors of a Status response. */
   readonly alarmSuffix: string;
-  /** Why bytes are no message. Go has many texts for that in 3.6; this is the most common. */
+  /**
+   * The error text for a message that cannot be decoded. etcd 3.6 has many such texts, and this is the most common one.
+   */
   readonly unreadableText: string;
-  /** The most streams at a time that a port with TLS for both calls and HTTP offers. */
+  /** The maximum number of concurrent streams on a TLS port that serves both gRPC and HTTP. */
   readonly maxTlsStreams: number;
   readonly removedFlags: RegExp | undefined;
-  /** Whether an `experimental-` flag beside its new name is refused. Otherwise the new name wins. */
+  /**
+   * Whether setting both an `experimental-` flag and its new name is an error. Otherwise the new name takes precedence.
+   */
   readonly refusesBothNames: boolean;
-  /** Of which only one may be given, as a refusal names them. */
+  /** The mutually exclusive bootstrap flags, as the error message lists them. */
   readonly bootstrapFlags: string;
   readonly unknownGates: readonly string[];
   /** Whether the path of a Unix socket may be advertised to clients. */
   readonly advertisesSockets: boolean;
-  /** Whether the metrics have the durations of requests and of sending to watchers. */
+  /** Whether the metrics include the durations of requests and of sending to watchers. */
   readonly hasLatencyMetrics: boolean;
-  /** Whether they count reads and writes of the 2.x store. */
+  /** Whether the metrics count reads and writes of the v2 store. */
   readonly hasV2StoreMetrics: boolean;
-  /** The field of the log's first line with the address from which peers are called. */
+  /** The field of the first log line that holds the local address from which peers are dialed. */
   readonly localAddressField: string;
-  /** Whether that line has the settings of v2 discovery. */
+  /** Whether the first log line includes the v2 discovery settings. */
   readonly logsV2Discovery: boolean;
-  /** Whether a restart logs where in the log raft begins, and with which members. */
+  /** Whether a restart logs the position at which Raft starts, and the members at that position. */
   readonly logsRestartSnapshot: boolean;
-  /** Whether the span of a call has spans of its operations within it. */
+  /** Whether the trace span of a call has child spans for its operations. */
   readonly hasOperationSpans: boolean;
-  /** Whether it names method and status as OpenTelemetry's conventions did at first: `rpc.service`, `rpc.grpc.status_code`. */
+  /**
+   * Whether spans name the method and status by OpenTelemetry's original conventions: `rpc.service` and
+   * `rpc.grpc.status_code`.
+   */
   readonly hasOlderRpcAttributes: boolean;
 }
 
-/** By the value of the flag. */
+/** The compatibility modes, keyed by the value of --compatibility. */
 export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
   "3.6": {
     version: "3.6.16",
@@ -92,10 +99,10 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
   },
 };
 
-/** Of a member without the flag, and of the tools. */
+/** The mode of the command-line tools, and of a member that does not set the flag. */
 export const DEFAULT_COMPATIBILITY = COMPATIBILITIES["3.7"];
 
-/** The one that the flag names; the default for any other text. */
+/** Returns the mode that a value of the flag selects, or the default mode for any other value. */
 export function compatibilityNamed(name: string | undefined): Compatibility {
   return Object.entries(COMPATIBILITIES).find(([key]) => key === name)?.[1] ?? DEFAULT_COMPATIBILITY;
 }

@@ -18,8 +18,8 @@ export function accelerateCrc32c(implementation: NativeCrc32c | undefined): void
 }
 
 /**
- * CRC-32C (Castagnoli) of `bytes[from, to)`, continued from `previous`; 0 starts afresh.
- * Feeding parts one after the other gives the checksum of the whole. The result is an unsigned 32-bit number.
+ * Computes the CRC-32C (Castagnoli) of `bytes[from, to)`, continuing from `previous`. Pass 0 to start a new checksum.
+ * Passing consecutive parts in order gives the checksum of the whole. The result is an unsigned 32-bit number.
  */
 export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.length): number {
   if (native && to - from >= MIN_NATIVE_BYTES)
@@ -27,7 +27,8 @@ export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.len
   const t = TABLES;
   let crc = ~previous;
   let i = from;
-  // No function for the lookups: a start checks its log before anything is inlined.
+  // The lookups are written out instead of calling a function, because the WAL is checked at startup, before V8 has
+  // inlined anything.
   for (const end = to - 7; i < end; i += 8) {
     crc =
       (t[0x700 | ((crc ^ (bytes[i] as number)) & 0xff)] as number) ^

@@ -1,4 +1,4 @@
-/** Upper bounds of buckets, each twice the one before. */
+/** Returns upper bounds for histogram buckets, each twice the previous one. */
 export function doublingBounds(first: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, index) => first * 2 ** index);
 }
@@ -9,7 +9,7 @@ export function doublingBounds(first: number, count: number): readonly number[] 
  */
 export class Distribution {
   readonly bounds: readonly number[];
-  /** One for each bucket, one for what is above them, and the sum. */
+  /** One count per bucket, then the count of values above the last bound, and then the sum. */
   readonly #numbers: Float64Array;
 
   /** Bounds are inclusive and ascending. Values above the last bound are counted too. */
@@ -34,7 +34,7 @@ export class Distribution {
     return this.#numbers.subarray(0, -1).reduce((total, count) => total + count, 0);
   }
 
-  /** How many values were at or below each bound. */
+  /** The number of values at or below each bound. */
   get cumulative(): readonly number[] {
     let total = 0;
     return this.bounds.map((_, index) => (total += this.#numbers[index] as number));

@@ -1,6 +1,6 @@
 /**
- * Every outcome that a caller must expect, by name. Each has exactly one wire form (`rpc/fault-status.ts`).
- * Names follow the ErrGRPC names of etcd's rpctypes.
+ * The names of all failures that a caller must expect. Each has exactly one encoding on the wire
+ * (`rpc/fault-status.ts`). The names follow the ErrGRPC names in etcd's rpctypes.
  */
 export type Fault =
   | "empty-key"
@@ -26,7 +26,7 @@ export type Fault =
   | "member-not-learner"
   | "learner-not-ready"
   | "too-many-learners"
-  /** A change of members was judged by others than there were when it came to be applied. */
+  /** The membership changed between the validation of a membership change and its application. */
   | "members-changed"
   | "cluster-id-mismatch"
   | "request-too-large"
@@ -74,10 +74,10 @@ export type Fault =
   | "downgrade-in-process"
   | "no-inflight-downgrade"
   | "cluster-version-unavailable"
-  /** A bug kept every member from applying it. */
+  /** A bug prevented every member from applying the request. */
   | "not-applied";
 
-/** An outcome that the caller must expect. Never used for bugs; those are assertions. */
+/** A failure that the caller must expect. Never use it for bugs, which are reported by assertions. */
 export class DomainError extends Error {
   override readonly name = "DomainError";
   readonly fault: Fault;

@@ -1,2 +1,2 @@
-/** A failure whose message says all that a person needs; for others the stack is what a developer needs. */
+/** An error whose message is all that a user needs. For other errors, a developer needs the stack trace. */
 export class ExplainedError extends Error {}

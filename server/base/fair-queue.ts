@@ -1,13 +1,16 @@
-/** Where a client is. */
+/** The host and connection that a request comes from. */
 export interface Origin {
   readonly host: string;
   /** The same object for all calls of one connection. */
   readonly connection: object;
 }
 
-/** Clients that wait for something: hosts take turns, so do the connections of a host, and each connection keeps its order. */
+/**
+ * A queue of waiting clients. Hosts are served round-robin, and so are the connections of a host. The items of one
+ * connection stay in order.
+ */
 export class FairQueue<T extends Origin> {
-  /** Both maps are in the order of their turns. */
+  /** Both levels of the map are in the order in which they will be served. */
   readonly #hosts = new Map<string, Map<object, Set<T>>>();
 
   get isEmpty(): boolean {
@@ -20,7 +23,7 @@ export class FairQueue<T extends Origin> {
     this.#hosts.set(item.host, connections);
   }
 
-  /** Whether it was waiting. */
+  /** Removes the item, and returns whether it was queued. */
   delete(item: T): boolean {
     const connections = this.#hosts.get(item.host);
     const items = connections?.get(item.connection);
@@ -30,12 +33,15 @@ export class FairQueue<T extends Origin> {
     return true;
   }
 
-  /** What has waited longest on a connection. */
+  /** Returns the item that has waited longest on a connection. */
   firstOf(host: string, connection: object): T | undefined {
     return this.#hosts.get(host)?.get(connection)?.values().next().value;
   }
 
-  /** Takes out the next one that may go. A connection whose first may not is passed over, and keeps its place. */
+  /**
+   * Removes and returns the next item that may proceed. A connection whose first item may not proceed is skipped, and
+   * keeps its position.
+   */
   take(mayProceed: (item: T) => boolean): T | undefined {
     for (const connections of this.#hosts.values()) {
       for (const [first] of connections.values()) {

@@ -1,13 +1,13 @@
-/** Taken places that are kept before what waits moves up. */
+/** The number of consumed slots that may accumulate before the remaining items are moved to the front. */
 const MAX_CONSUMED_SLOTS = 1024;
 
 /**
- * First in, first out, in constant time. An array's `shift` moves all that is left once the array is large: to empty one of
- * 20,000 that way takes a second.
+ * A first-in, first-out queue with constant-time operations. On a large array, `shift` moves all remaining items, so
+ * emptying an array of 20,000 items that way takes a second.
  */
 export class Fifo<T extends object> {
   #items: (T | undefined)[] = [];
-  /** Where the first one is; before it are places that are taken. */
+  /** The index of the first item. The slots before it have been consumed. */
   #first = 0;
 
   get length(): number {
@@ -22,7 +22,7 @@ export class Fifo<T extends object> {
     this.#items.push(item);
   }
 
-  /** Takes the first one out; undefined: there is none. */
+  /** Removes and returns the first item, or undefined if the queue is empty. */
   take(): T | undefined {
     const item = this.#items[this.#first];
     if (item === undefined) return undefined;
@@ -32,7 +32,7 @@ export class Fifo<T extends object> {
     return item;
   }
 
-  /** Keeps only what a condition holds for. */
+  /** Keeps only the items that satisfy the predicate. */
   retain(predicate: (item: T) => boolean): void {
     this.#items = this.#items.filter((item) => item !== undefined && predicate(item));
     this.#first = 0;

@@ -1,4 +1,4 @@
-/** A binary heap: the least element first, O(log n) to add or take one. */
+/** A binary min-heap. Adding or removing an element takes O(log n). */
 export class Heap<T> {
   readonly #isBefore: (a: T, b: T) => boolean;
   #items: T[] = [];

@@ -3,8 +3,9 @@ import type { NodeId } from "./ids.ts";
 const LOW_48_BITS = (1n << 48n) - 1n;
 
 /**
- * Makes ids that are unique in the cluster without asking anybody (etcd's pkg/idutil): the low 16 bits of the
- * member id on top, then 40 bits of start time in ms and 8 bits of counter that may overflow into the time.
+ * Generates IDs that are unique in the cluster without coordination (etcd's pkg/idutil). From the most significant bit,
+ * an ID holds the low 16 bits of the member ID, 40 bits of the start time in milliseconds, and an 8-bit counter that
+ * may overflow into the time.
  */
 export class IdGenerator {
   readonly #prefix: bigint;

@@ -1,9 +1,9 @@
-/** What the reviver of `JSON.parse` is told about a primitive: its text in the source. */
+/** The context that `JSON.parse` passes to a reviver. For a primitive, it holds the source text. */
 interface ReviverContext {
   readonly source?: string;
 }
 
-/** Parses JSON whose whole numbers are 64-bit ids: every integer becomes a bigint, since a number would lose digits. */
+/** Parses JSON whose integers are 64-bit IDs. Every integer becomes a bigint, because a number would lose digits. */
 export function parseIdJson(text: string): unknown {
   return JSON.parse(text, reviveId);
 }
@@ -14,7 +14,9 @@ function reviveId(_key: string, value: unknown, context?: ReviverContext): unkno
   return isInteger ? BigInt(source) : value;
 }
 
-/** A string as Go's encoding/json writes it: also `<`, `>`, `&` and the two line separators are escaped. */
+/**
+ * Encodes a string as Go's encoding/json does, which also escapes `<`, `>`, `&` and the two Unicode line separators.
+ */
 export function goJsonString(text: string): string {
   return JSON.stringify(text).replaceAll(
     /[<>&\u2028\u2029]/g,

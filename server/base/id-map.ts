@@ -1,8 +1,8 @@
 import { LargeMap } from "./large-map.ts";
 
 /**
- * A map by 64-bit ids that clients choose. V8's hash of a bigint has no seed, so anybody can work out ids that collide. Its hash
- * of a string has one.
+ * A map keyed by 64-bit IDs that clients choose. V8's hash of a bigint is not seeded, so a client could compute IDs
+ * that collide. The keys are therefore stored as strings, whose hash is seeded.
  */
 export class IdMap<V extends {}> {
   readonly #map = new LargeMap<V>();
@@ -23,7 +23,7 @@ export class IdMap<V extends {}> {
     this.#map.set(toKey(id), value);
   }
 
-  /** Whether it was there. */
+  /** Deletes the ID, and returns whether it was present. */
   delete(id: bigint): boolean {
     return this.#map.delete(toKey(id));
   }
@@ -33,7 +33,7 @@ export class IdMap<V extends {}> {
   }
 }
 
-/** A power of two takes no division. */
+/** Converts an ID to a string key. The radix is a power of two, so the conversion needs no division. */
 function toKey(id: bigint): string {
   return id.toString(32);
 }

@@ -1,6 +1,6 @@
 /**
- * The same whole number in the engine's form for small ones where it fits. A number out of a Float64Array has the
- * form for fractions, which costs an object of its own wherever it is stored.
+ * Returns the same integer in V8's small-integer representation, if it fits. A number read from a Float64Array has the
+ * floating-point representation, which needs a heap object wherever it is stored.
  */
 export function integer(number: number): number {
   const small = number | 0;

@@ -1,22 +1,25 @@
-/** Slots at the beginning: as many as V8 keeps within the array's own object. */
+/** The initial number of slots, which is the most that V8 stores inline in the array's object. */
 const INITIAL_SLOTS = 16;
-/** Slots that are tried for a print before the keys count as made to collide. */
+/** After this many probes for one fingerprint, the keys are assumed to have been crafted to collide. */
 const MAX_PROBES = 64;
-/** Of a long key only so much at each end counts. */
+/** Only this many bytes at each end of a long key are hashed. */
 const END_BYTES = 256;
 
 /**
- * Tells keys that were not seen before from those that may have been, by 32 bits of each: a large transaction nearly always
- * writes keys that differ, and a set of their strings would cost ten times as much.
+ * A set of 32-bit key fingerprints, which distinguishes new keys from keys that may have been seen before. The keys of
+ * a large transaction are nearly always distinct, and a set of their strings would cost ten times as much.
  */
 export class KeyFingerprints {
-  /** Open addressing; 0 is a free slot. */
+  /** A hash table with open addressing. 0 marks a free slot. */
   #slots = new Int32Array(INITIAL_SLOTS);
   #count = 0;
-  /** Somebody has chosen keys whose prints lie in a heap: nothing is known any more, and nobody is kept waiting. */
+  /**
+   * Whether a client has chosen keys whose fingerprints cluster. Every key then counts as possibly seen, so that long
+   * probe sequences cannot delay other requests.
+   */
   #hasTooManyCollisions = false;
 
-  /** FNV-1a, its high bits brought down to where the slots are chosen; never 0. */
+  /** Returns the key's FNV-1a hash, with its high bits mixed into the low bits that select a slot. Never returns 0. */
   static fingerprintOf(key: Uint8Array): number {
     let hash = 0x811c9dc5;
     for (let index = 0; index < key.length; index++) {
@@ -27,12 +30,12 @@ export class KeyFingerprints {
     return (hash ^ (hash >>> 13)) | 0 || 1;
   }
 
-  /** Whether the key may have been added before; false is certain. */
+  /** Checks whether the key may have been added before. There are no false negatives. */
   mayHave(key: Uint8Array): boolean {
     return this.#hasTooManyCollisions || this.#slots[this.#findSlot(KeyFingerprints.fingerprintOf(key))] !== 0;
   }
 
-  /** Adds a key; returns whether it may have been there. */
+  /** Adds a key, and returns whether it may have been added before. */
   add(key: Uint8Array): boolean {
     if (this.#hasTooManyCollisions) return true;
     const fingerprint = KeyFingerprints.fingerprintOf(key);
@@ -43,7 +46,7 @@ export class KeyFingerprints {
     return false;
   }
 
-  /** Where the print is, or the free slot where it belongs. */
+  /** Returns the slot that holds the fingerprint, or the free slot where it belongs. */
   #findSlot(fingerprint: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;

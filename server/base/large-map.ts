@@ -1,15 +1,24 @@
 import { must } from "./assert.ts";
 import { SortedArrayMap } from "./sorted-array-map.ts";
 
-/** Entries of one part. V8 moves all of a map's when it grows, this many in some 10 ms, and takes no more than 2^24. */
+/**
+ * The maximum number of entries in one shard. V8 moves all entries of a map when it grows, which takes about 10 ms for
+ * this many. A map also cannot hold more than 2^24 entries.
+ */
 const SHARD_ENTRIES = 2 ** 18;
-/** V8 hashes a longer string by its length alone (`String::kMaxHashCalcLength`): all keys of one length would collide. */
+/**
+ * V8 hashes a longer string by its length alone (`String::kMaxHashCalcLength`), so all keys of one length would
+ * collide.
+ */
 const MAX_HASHED_LENGTH = 16_383;
 
-/** A map that clients fill: of any size, with keys of their choice, and no entry holds up the others for long. It has no order. */
+/**
+ * An unordered map that is safe for clients to fill. It supports any number of entries and client-chosen keys, and no
+ * operation blocks the event loop for long.
+ */
 export class LargeMap<V extends {}> {
   readonly #shardEntries: number;
-  /** Most often there is one. */
+  /** There is usually only one shard. */
   readonly #shards: Map<string, V>[] = [new Map()];
   #longKeys: SortedArrayMap<V> | undefined;
   #size = 0;
@@ -49,7 +58,7 @@ export class LargeMap<V extends {}> {
     shard.set(key, value);
   }
 
-  /** Whether it was there. */
+  /** Deletes the key, and returns whether it was present. */
   delete(key: string): boolean {
     if (key.length > MAX_HASHED_LENGTH) {
       if (!this.#longKeys?.delete(key)) return false;

@@ -1,45 +1,50 @@
-/** A release line of etcd: what storage versions are told by. */
+/** A minor release of etcd, such as 3.6. Storage versions have this granularity. */
 export interface MinorVersion {
   readonly major: number;
   readonly minor: number;
 }
 
-/** The first release whose storage says its version. */
+/** The first release that records its version in the store. */
 export const STORAGE_VERSION_SINCE: MinorVersion = { major: 3, minor: 6 };
 
-/** What a store that says no version is taken for, once it has a term: what is older wrote none and cannot be told. */
+/**
+ * The version assumed for a store that records a term but no version. Older releases record no term, so their version
+ * cannot be detected.
+ */
 export const IMPLICIT_STORAGE_VERSION: MinorVersion = { major: 3, minor: 5 };
 
-/** Whether `a` came before `b`. */
+/** Checks whether `a` is older than `b`. */
 export function isBefore(a: MinorVersion, b: MinorVersion): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
-/** "3.6". */
+/** Formats a version as "3.6". */
 export function formatMinorVersion({ major, minor }: MinorVersion): string {
   return `${String(major)}.${String(minor)}`;
 }
 
-/** "3.6.0", as it is stored. */
+/** Formats a version as it is stored, such as "3.6.0". */
 export function formatStoredVersion(version: MinorVersion): string {
   return `${formatMinorVersion(version)}.0`;
 }
 
-/** Reads "3.6.0"; undefined for what is no version. */
+/** Parses a stored version such as "3.6.0". Returns undefined if the string is not a version. */
 export function parseStoredVersion(text: string): MinorVersion | undefined {
   const [, major, minor] = /^(\d+)\.(\d+)\.\d+/.exec(text) ?? [];
   return major === undefined || minor === undefined ? undefined : { major: Number(major), minor: Number(minor) };
 }
 
-/** The row of a store of this version; none before there was one. */
+/** Returns the value of the storage version row for this version, or undefined if the version predates that row. */
 export function storageVersionRow(version: MinorVersion): string | undefined {
   return isBefore(version, STORAGE_VERSION_SINCE) ? undefined : formatStoredVersion(version);
 }
 
 /**
- * Why a store cannot be brought from one version to the other now, in etcd's words; undefined if it can. A log with what only
- * a newer release knows is no log for the older one: `neededByLog`, asked only on the way back, is the newest release that the
- * log needs from the last snapshot on (etcd storage/schema: UnsafeMigrate).
+ * Returns etcd's error message if a store cannot currently be migrated from one version to the other, or undefined if
+ * it can (etcd storage/schema: UnsafeMigrate).
+ *
+ * An older release cannot read a log that has entries of a newer one. `neededByLog` returns the newest release that the
+ * log requires since the last snapshot. It is called only for a downgrade.
  */
 export function validateStorageUpdate(
   current: MinorVersion,
@@ -58,8 +63,9 @@ export function validateStorageUpdate(
 }
 
 /**
- * Why a store cannot go from one version to the other, in etcd's words; undefined if it can. Each step has to be known by the
- * higher of its two versions, and a release knows those from 3.5 up to its `own` (etcd storage/schema: newPlan).
+ * Returns etcd's error message if there is no migration from one version to the other, or undefined if there is one.
+ * Each step must be known to the higher of its two versions, and a release knows the steps from 3.5 up to its own
+ * version, `release` (etcd storage/schema: newPlan).
  */
 export function validateMigrationPlan(
   current: MinorVersion,

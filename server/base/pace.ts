@@ -1,11 +1,16 @@
-/** Units of work between two pauses. One is a key that is looked at or written, or an operation: a few microseconds. */
+/**
+ * The units of work in one time slice. A unit is one key that is read or written, or one operation, and takes a few
+ * microseconds.
+ */
 const SLICE_UNITS = 500;
 
-/** Says when work that is done in slices has done enough for one: however it is nested, it is counted in one place. */
+/**
+ * Decides when sliced work should yield. Nested work shares one instance, so that all of it is counted in one place.
+ */
 export class Pace {
   #remainingUnits = SLICE_UNITS;
 
-  /** So much work has been done. Whether a pause is due. */
+  /** Records completed units of work, and returns whether it is time to yield. */
   isDue(units = 1): boolean {
     this.#remainingUnits -= units;
     if (this.#remainingUnits > 0) return false;
@@ -14,7 +19,7 @@ export class Pace {
   }
 }
 
-/** What it costs to handle a key or a value of so many bytes. */
+/** Returns the units of work for handling a key or a value of this many bytes. */
 export function keyUnits(length: number): number {
   return 1 + (length >> 10);
 }

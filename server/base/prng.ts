@@ -1,6 +1,8 @@
-/** The only source of randomness that pure modules know; seeded in tests, real at the edge. */
+/**
+ * The only source of randomness for pure modules. Tests pass a seeded generator, and production code passes a real one.
+ */
 export interface Random {
-  /** A whole number in [0, bound). */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number;
 }
 

@@ -1,22 +1,22 @@
 const SLAB_BYTES = 64 * 1024;
-/** Larger arrays get memory of their own: they would leave too much of a slab unused. */
+/** Larger arrays get their own allocation, because they would leave too much of a slab unused. */
 const MAX_SLAB_ALLOCATION_BYTES = SLAB_BYTES / 8;
 
 /**
- * Cuts small arrays out of large ones, which is several times cheaper than to allocate each: for many short
- * byte strings that live about equally long, since any one of them keeps its whole slab alive.
+ * Allocates small arrays from large buffers, which is several times cheaper than allocating each one. Use it for many
+ * short arrays with similar lifetimes, because any one of them keeps its whole slab alive.
  */
 export class Slab {
   #buffer = new ArrayBuffer(0);
   #used = 0;
   readonly #slabBytes: number;
 
-  /** `allBytes`: how much will be taken, if that is known. */
+  /** `totalBytes` is the total that will be allocated, if it is known. */
   constructor(totalBytes = Infinity) {
     this.#slabBytes = Math.min(totalBytes, SLAB_BYTES);
   }
 
-  /** A zeroed array of this length. */
+  /** Returns a zeroed array of this length. */
   take(length: number): Uint8Array {
     if (length > MAX_SLAB_ALLOCATION_BYTES) return new Uint8Array(length);
     if (this.#used + length > this.#buffer.byteLength) {
@@ -35,23 +35,26 @@ export class Slab {
   }
 }
 
-/** What a part of a request may keep in memory without being counted for it. */
+/** The most memory that a part of a request may keep alive without being accounted for. */
 const MAX_UNCOUNTED_BYTES = 8 * 1024;
 
-/** A part of what has come from a client, for a call that may hold it for long: a view if that keeps little else, or else a copy. */
+/**
+ * Returns a part of a client's input for a call that may hold it for a long time. The result is a view if that keeps
+ * little other memory alive, and a copy otherwise.
+ */
 export function viewOrCopy(bytes: Uint8Array, from: number, to: number): Uint8Array {
   const view = bytes.subarray(from, to);
   return bytes.buffer.byteLength - view.length <= MAX_UNCOUNTED_BYTES ? view : new Uint8Array(view);
 }
 
-/** The same bytes in memory of their own, if they are a part of something larger. */
+/** Returns a copy if the array is a view on a larger buffer, and the array itself otherwise. */
 export function copyIfView(bytes: Uint8Array): Uint8Array {
   return bytes.byteLength === bytes.buffer.byteLength ? bytes : bytes.slice();
 }
 
 /**
- * Many arrays that are to be kept for a while. Small ones with memory of their own, as leveldown makes them, become parts of slabs: V8 stops
- * the event loop to free old buffers one by one.
+ * Prepares many arrays to be kept for a while. Small arrays that have their own buffer, as those from leveldown do, are
+ * copied into slabs, because V8 blocks the event loop to free old buffers one by one.
  */
 export function packIntoSlabs(arrays: readonly Uint8Array[]): Uint8Array[] {
   const slab = new Slab(arrays.reduce((sum, { length }) => sum + length, 0));

@@ -1,7 +1,7 @@
-/** Work in slices: between two of them, at each `yield`, others may have their turn. */
+/** Work that is split into time slices. At each `yield`, other work may run. */
 export type Slices<T> = Generator<undefined, T>;
 
-/** Does it in one go, where it is known to be short. */
+/** Runs sliced work to completion without yielding. Use it only for work that is known to be short. */
 export function runToCompletion<T>(slices: Slices<T>): T {
   let step = slices.next();
   while (!step.done) step = slices.next();

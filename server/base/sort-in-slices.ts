@@ -1,14 +1,14 @@
 import { must } from "./assert.ts";
 import type { Slices } from "./slices.ts";
 
-/** Items sorted in one go; ten thousand of them take a millisecond or two. */
+/** The number of items that are sorted without yielding. Ten thousand items take a millisecond or two. */
 const RUN_LENGTH = 2048;
-/** Items merged between two pauses. */
+/** The number of items that are merged per time slice. */
 const MERGED_PER_SLICE = 8192;
 
 /**
- * Sorts as `toSorted` does (stable, the input stays as it is), with a pause every now and then: a million items take a second.
- * `unitsOf` says for how many items one counts that takes long to compare.
+ * Sorts like `toSorted` (stable, and without changing the input), but yields regularly, because a million items take a
+ * second. `weightOf` lets an item that is slow to compare count as several items.
  */
 export function* sortInSlices<T>(
   items: readonly T[],
@@ -42,7 +42,7 @@ function* mergeRuns<T>(
   const result: T[] = [];
   let [leftIndex, rightIndex, units] = [0, 0, 0];
   while (leftIndex < left.length || rightIndex < right.length) {
-    // The left one comes first among equals: that is what makes it stable.
+    // Taking the left item on a tie makes the sort stable.
     const takesLeft =
       rightIndex >= right.length ||
       (leftIndex < left.length && compare(left[leftIndex] as T, right[rightIndex] as T) <= 0);

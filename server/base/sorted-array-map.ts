@@ -1,6 +1,9 @@
 import { lowerBound } from "./sorted-array.ts";
 
-/** A map that finds its keys by comparing them, not by a hash. An insertion moves all that follow it, so it suits few, long keys. */
+/**
+ * A map that finds its string keys by binary search instead of hashing. An insertion moves all later entries, so it
+ * suits a small number of long keys.
+ */
 export class SortedArrayMap<V> {
   readonly #keys: string[] = [];
   readonly #values: V[] = [];
@@ -10,7 +13,7 @@ export class SortedArrayMap<V> {
     return this.#keys[index] === key ? this.#values[index] : undefined;
   }
 
-  /** Whether the key is new. */
+  /** Sets the value, and returns whether the key is new. */
   set(key: string, value: V): boolean {
     const index = lowerBound(this.#keys, key);
     const replaced = this.#keys[index] === key ? 1 : 0;
@@ -19,7 +22,7 @@ export class SortedArrayMap<V> {
     return replaced === 0;
   }
 
-  /** Whether it was there. */
+  /** Deletes the key, and returns whether it was present. */
   delete(key: string): boolean {
     const index = lowerBound(this.#keys, key);
     if (this.#keys[index] !== key) return false;
@@ -28,7 +31,7 @@ export class SortedArrayMap<V> {
     return true;
   }
 
-  /** As they are now, in ascending order. */
+  /** Returns a copy of the current entries in ascending order of their keys. */
   entries(): readonly (readonly [string, V])[] {
     return this.#keys.map((key, index) => [key, this.#values[index] as V]);
   }

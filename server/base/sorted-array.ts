@@ -1,4 +1,4 @@
-/** The first position whose item is not below `item`, in an array in ascending order. */
+/** Returns the first index whose item is not less than `item`. The array must be in ascending order. */
 export function lowerBound<T extends string | number>(items: readonly T[], item: T): number {
   let low = 0;
   let high = items.length;
@@ -10,7 +10,7 @@ export function lowerBound<T extends string | number>(items: readonly T[], item:
   return low;
 }
 
-/** The first position whose item is above `item`. */
+/** Returns the first index whose item is greater than `item`. */
 export function upperBound<T extends string | number>(items: readonly T[], item: T): number {
   let low = 0;
   let high = items.length;
@@ -22,7 +22,7 @@ export function upperBound<T extends string | number>(items: readonly T[], item:
   return low;
 }
 
-/** Puts an item at a position: faster than `splice`, which makes an array of what it removed. */
+/** Inserts an item at an index. This is faster than `splice`, which allocates an array for the removed items. */
 export function insertAt<T>(array: T[], index: number, item: T): void {
   array.push(item);
   for (let i = array.length - 1; i > index; i--) array[i] = array[i - 1] as T;

@@ -2,7 +2,7 @@ import { must } from "./assert.ts";
 import type { ByteString } from "./byte-string.ts";
 import { insertAt, lowerBound, upperBound } from "./sorted-array.ts";
 
-/** Entries of a leaf and children of an inner node, at most. */
+/** The maximum number of entries in a leaf, and of children in an inner node. */
 const WIDTH = 64;
 
 interface Leaf<V> {
@@ -12,7 +12,10 @@ interface Leaf<V> {
   previous: Leaf<V> | undefined;
 }
 
-/** `keys[i]` is not above any key of `children[i + 1]` and above all keys of `children[i]`. */
+/**
+ * An inner node. `keys[i]` is greater than all keys of `children[i]`, and not greater than any key of `children[i +
+ * 1]`.
+ */
 interface Inner<V> {
   readonly keys: ByteString[];
   readonly children: Node<V>[];
@@ -20,15 +23,15 @@ interface Inner<V> {
 
 type Node<V> = Leaf<V> | Inner<V>;
 
-/** A node that has been cut in two: the right half and the smallest key that belongs there. */
+/** The result of splitting a node: the right half, and the smallest key that belongs in it. */
 interface Split<V> {
   readonly key: ByteString;
   readonly right: Node<V>;
 }
 
 /**
- * A map in the order of its keys: a B+tree with linked leaves. Deleting frees a node only when it is empty
- * ("free at empty"), which keeps lookups logarithmic in the largest size the map ever had.
+ * A map ordered by key, implemented as a B+tree with linked leaves. Deleting frees a node only when it is empty ("free
+ * at empty"), which keeps lookups logarithmic in the largest size that the map ever had.
  */
 export class SortedMap<V> {
   #root: Node<V> = newLeaf<V>();
@@ -49,7 +52,7 @@ export class SortedMap<V> {
     if (split) this.#root = { keys: [split.key], children: [this.#root, split.right] };
   }
 
-  /** Whether the key was there. */
+  /** Deletes the key, and returns whether it was present. */
   delete(key: ByteString): boolean {
     const sizeBefore = this.#size;
     this.#remove(this.#root, key);
@@ -60,9 +63,9 @@ export class SortedMap<V> {
   }
 
   /**
-   * Visits the entries with from ≤ key < to (undefined: to the end) in order, at most `limit` of them and none
-   * after one for which the visitor returned false. Returns the key to go on from, undefined if the range is
-   * done. The visitor must not change the map.
+   * Visits the entries with from ≤ key < to in order. If `to` is undefined, the range has no upper bound. Stops after
+   * `limit` entries, or once the visitor returns false. Returns the key to resume from, or undefined if the range is
+   * complete. The visitor must not change the map.
    */
   scan(
     from: ByteString,
@@ -112,12 +115,12 @@ export class SortedMap<V> {
     insertAt(leaf.keys, index, key);
     insertAt(leaf.values, index, value);
     if (leaf.keys.length <= WIDTH) return undefined;
-    // Keys that come in ascending order leave full leaves behind.
+    // Splitting at the end keeps the leaves full when keys are inserted in ascending order.
     const isAppend = leaf.next === undefined && index === WIDTH;
     return splitLeaf(leaf, isAppend ? WIDTH : WIDTH >> 1);
   }
 
-  /** Whether the node is empty now. */
+  /** Removes the key from a subtree, and returns whether the subtree has become empty. */
   #remove(node: Node<V>, key: ByteString): boolean {
     if (!isInner(node)) return this.#removeFromLeaf(node, key);
     const index = upperBound(node.keys, key);

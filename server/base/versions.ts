@@ -1,2 +1,2 @@
-/** Our own release. */
+/** The version of this Kvorum release. */
 export const KVORUM_VERSION = "0.1.0";

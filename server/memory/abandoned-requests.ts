@@ -11,7 +11,7 @@ export class AbandonedRequests {
     this.#maxBytes = maxBytes;
   }
 
-  /** `bytes` is negative when a handler has finished. */
+  /** Adds to a host's abandoned bytes. `bytes` is negative when a handler has finished. */
   add(host: string, bytes: number): void {
     this.#bytes += bytes;
     const hostBytes = (this.#byHost.get(host) ?? 0) + bytes;

@@ -84,8 +84,9 @@ export class CallAccount implements CallMemory {
   }
 
   /**
-   * Returns what a unary call must wait for before its handler runs. Reads of keys encode their own responses, so they first
-   * reserve enough for a small one. A large one also waits in `ResponseBudget`.
+   * Reserves memory before a unary call's handler runs, and returns a promise if the call must wait for it. Reads of
+   * keys encode their own responses, so they first reserve enough for a small one. A large one also waits in
+   * `ResponseBudget`.
    */
   reserveForHandler(method: Method): Promise<void> | undefined {
     return method.name === "Range" || method.name === "Txn" ? this.#reserveOrWait(SMALL_RESPONSE_BYTES) : undefined;
@@ -115,7 +116,10 @@ export class CallAccount implements CallMemory {
     this.#abandonedBytes = 0;
   }
 
-  /** Returns what a call outside the KV service must wait for before its response is encoded, if that may be large. */
+  /**
+   * Reserves memory before a call outside the KV service encodes a response that may be large. Returns a promise if the
+   * call must wait for it.
+   */
   reserveForEncoding(method: Method): Promise<void> | undefined {
     const bytes = largestResponses.get(method);
     return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || method.service === "etcdserverpb.KV"

@@ -1,4 +1,7 @@
-/** How a service accounts for the memory of one call in `ClientMemory`. Everything is released when the call finishes. */
+/**
+ * The interface through which a service accounts for the memory of one call in `ClientMemory`. Everything is released
+ * when the call finishes.
+ */
 export interface CallMemory {
   /** Whether the call has finished or its connection was closed. If so, the service should build nothing more for it. */
   readonly isClosed: boolean;

@@ -1,7 +1,7 @@
 import { Ledger } from "./ledger.ts";
 import { MAX_SILENCE_WEIGHT, MIN_PROGRESS_BYTES } from "./limits.ts";
 
-/** What an account needs from its connection. */
+/** The view of a connection that its account needs. */
 export interface ClientLink {
   readonly host: string;
   /** The total bytes received from the client, and sent to it. */

@@ -24,10 +24,16 @@ export function memoryLimits(memoryBytes: number): MemoryLimits {
   };
 }
 
-/** What a member needs besides the value cache while it writes large values at full speed. Much of it is garbage. */
+/**
+ * The memory that a member needs besides the value cache while it writes large values at full speed. Much of it is
+ * garbage.
+ */
 const BUSY_BYTES = 416 * MIB;
 const MIN_VALUE_CACHE_BYTES = 16 * MIB;
-/** What the process needs whatever it stores: Node, the program, V8's young generation and LevelDB's buffers. */
+/**
+ * The memory that the process needs regardless of its data: Node, the program, V8's young generation and LevelDB's
+ * buffers.
+ */
 const BASE_BYTES = 96 * MIB;
 
 /** The limits on the memory for the data and the log. */
@@ -90,10 +96,10 @@ export const MAX_PEER_HANDSHAKE_BYTES = 32 * MIB;
  */
 export const SMALL_RESPONSE_BYTES = 64 * KIB;
 
-/** Estimates of what an open call uses in addition to its headers and messages. */
+/** The estimated memory of an open call, in addition to its headers and messages. */
 export const UNARY_CALL_BYTES = 4 * KIB;
 export const STREAM_BYTES = 12 * KIB;
-/** What an idle connection uses, and what TLS adds to that. */
+/** The memory of an idle connection, and the additional memory for TLS. */
 export const SOCKET_BYTES = 8 * KIB;
 export const TLS_BYTES = 56 * KIB;
 

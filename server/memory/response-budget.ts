@@ -94,7 +94,10 @@ export class ResponseBudget {
     if (share) add(share, consumer, bytes * consumer.copies);
   }
 
-  /** The error for a response that exceeds the limit. Also logs it, because the remedy may be the administrator's. */
+  /**
+   * Creates the error for a response that exceeds the limit. Also logs it, because the administrator may have to fix
+   * the cause.
+   */
   #tooLargeError({ host }: ResponseConsumer, neededBytes: number): DomainError {
     const [needed, limit] = [Math.ceil(neededBytes), Math.floor(this.#limits.maxResponseBytes)];
     const nowMs = this.#clock.monotonicMs();

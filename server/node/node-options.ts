@@ -20,15 +20,15 @@ import type { BacklogSpace } from "../consensus/log-backlog.ts";
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
 export const DEFAULT_QUOTA_BYTES = 2 * 1024 * 1024 * 1024;
 
-/** What a member is run with; names follow etcd's flags. */
+/** A member's configuration. The names follow etcd's flags. */
 export interface NodeConfig {
   readonly name: string;
   readonly advertiseClientUrls: readonly string[];
   readonly cluster: InitialCluster;
   readonly clusterState: "new" | "existing";
-  /** Make a cluster of one out of what the data dir holds. */
+  /** Whether to create a one-member cluster from the contents of the data directory. */
   readonly forcesNewCluster?: boolean | undefined;
-  /** Defragment at the start if that frees at least so much; undefined: never. */
+  /** The member defragments at startup if that frees at least this many bytes. Undefined disables this. */
   readonly bootstrapDefragBytes?: number | undefined;
   readonly compatibility: Compatibility;
   /** The feature gates FastLeaseKeepAlive and PriorityRequest. */
@@ -37,13 +37,13 @@ export interface NodeConfig {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
-  /** How long after a start each running member that misses this one has called. */
+  /** The time after a start within which every running peer will have dialed this member. */
   readonly callersMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
-  /** Neither of the two counts holds more than so many bytes of entries in memory. */
+  /** Limits the bytes of entries that each of the two counts above keeps in memory. */
   readonly logBytes: number;
-  /** 0: etcd's default of 2 GiB; negative: off. */
+  /** 0 selects etcd's default of 2 GiB. A negative value disables the quota. */
   readonly quotaBytes: number;
   readonly maxRequestBytes: number;
   readonly maxLearners: number;
@@ -53,9 +53,9 @@ export interface NodeConfig {
   readonly autoCompaction: AutoCompaction | undefined;
   readonly hasLeaseCheckpoints: boolean;
   readonly persistLeaseCheckpoints: boolean;
-  /** How often the leader compares the whole data of all members; undefined: never. */
+  /** How often the leader compares the full data of all members. Undefined disables the check. */
   readonly corruptCheckMs: number | undefined;
-  /** How often the leader compares the hashes of finished compactions; undefined: never. */
+  /** How often the leader compares the hashes of finished compactions. Undefined disables the check. */
   readonly compactHashCheckMs: number | undefined;
   readonly valueCacheBytes: number;
   /** The memory for the key index, the leases, the value cache and deletions; undefined means no limit. */
@@ -65,46 +65,53 @@ export interface NodeConfig {
   readonly responseBudgetBytes: number;
   /** The memory that one response may use. */
   readonly maxResponseBytes: number;
-  /** Records after which the index of keys is saved in the store at the earliest. */
+  /** The minimum number of records at which the key index is saved to the store. */
   readonly savedIndexRecords: number;
   /** How long a simple token is valid after its last use. */
   readonly simpleTokenTtlMs: number;
 }
 
-/** The world that a member lives in, real or simulated. */
+/** A member's dependencies on its environment, which is real or simulated. */
 export interface NodeDependencies {
   readonly disk: Disk;
   readonly folder: DataFolder;
-  /** Bytes after which the log begins a new file; etcd's unless it is given. */
+  /** The size at which the WAL starts a new segment. Defaults to etcd's. */
   readonly walSegmentBytes?: number | undefined;
   readonly lock: (folder: string) => Promise<DiskLock>;
   readonly openStore: (folder: string) => Promise<Store>;
   readonly clock: Clock;
-  /** The same for what is done on behalf of one client, where that is told apart. */
+  /** The clock for work on behalf of a client, if that work is distinguished from the member's own. */
   readonly clientClock?: Clock | undefined;
   readonly random: Random;
   readonly logger: Logger;
-  /** What the member counts with; one of its own if it is not given. */
+  /** The member's counters. If they are omitted, the member creates its own. */
   readonly stats?: NodeStats | undefined;
-  /** Questions to other members: as one of this cluster, or as nobody yet. */
+  /**
+   * Creates the client for requests to other members. The cluster ID is undefined while this member does not know it
+   * yet.
+   */
   readonly createPeerCalls: (clusterId: ClusterId | undefined) => PeerCalls;
-  /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
+  /** Compares the peer URLs of a joining member. Defaults to an exact string comparison. */
   readonly sameUrls?: SameUrls | undefined;
   readonly earlyPeers?: FindEarlyPeers | undefined;
   /**
-   * Awaited once the member's log is on disk and before it says or hears anything: what has to be durable before others
-   * can know of this member. If it rejects, the start has failed and nobody has heard of it.
+   * Awaited once the member's log is on disk, and before the member sends or receives any message. Use it to persist
+   * anything that must be durable before peers learn of this member. If it rejects, the start fails and no peer has
+   * seen the member.
    */
   readonly beforeParticipating?: ((member: MemberIdentity) => Promise<void>) | undefined;
   /** Starts consensus for the recovered member and connects it to its peers. */
   readonly openLog: (start: LogStart, components: LogComponents) => Log;
-  /** A failed disk or a bug: ends the process. Must not return to the caller's turn. */
+  /** Exits the process after a disk failure or a bug. It must not return to the caller. */
   readonly onFatal: (error: unknown) => void;
-  /** This member was removed from the cluster: the process has to end. `advice`: what a person can do if only others say so. */
+  /**
+   * Called when this member was removed from the cluster. The process must exit. If the removal is known only from
+   * peers' reports, `advice` describes what an administrator can do.
+   */
   readonly onRemoved: (advice: string | undefined) => void;
 }
 
-/** What a log has besides its start. */
+/** The components that a log needs in addition to its `LogStart`. */
 export interface LogComponents {
   readonly wal: Recovered["wal"];
   readonly backlogSpace: BacklogSpace;

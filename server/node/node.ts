@@ -133,15 +133,16 @@ export class Node {
 
   /**
    * Proposes a command to Raft on behalf of `caller`. Resolves with the outcome of applying it, which may be a fault.
-   * If `asker` is canceled before Raft accepts the proposal, it is dropped.
+   * If the request is canceled before Raft accepts the proposal, it is dropped.
    */
   propose(command: Command, caller?: Caller, context?: RequestContext): Promise<Outcome> {
     return this.#components.propose(command, caller, context);
   }
 
   /**
-   * Checks that a write fits in the storage quota and in memory, judged by this member's own sizes. Returns undefined if it
-   * does. Otherwise returns a promise that resolves if catching up or a compaction makes room, or rejects with no-space.
+   * Checks that a write fits in the storage quota and in memory, based on this member's own sizes. Returns undefined if
+   * it does. Otherwise returns a promise that resolves if catching up or a compaction frees enough space, or rejects
+   * with no-space.
    */
   checkQuota(request: InternalRaftRequest): Promise<void> | undefined {
     const costBytes = quotaCost(operationOf(request));
@@ -155,7 +156,7 @@ export class Node {
 
   /**
    * Runs a read. A short read whose data is in memory returns synchronously, and a long one runs in time slices. The
-   * read is abandoned if `asker` is canceled.
+   * read is abandoned if the request is canceled.
    */
   read<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
     return this.#components.reader.run(work, context);

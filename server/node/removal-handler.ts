@@ -10,7 +10,10 @@ export interface RemovalHandlerOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** What follows when others say that the cluster goes on without this member. Only they know it: the next start has to, before this one ends. */
+/**
+ * Creates the callbacks for peers' reports that the cluster continues without this member. Only the peers know this, so
+ * the member writes a marker file for its next start before it exits.
+ */
 export function removalHandler(
   options: RemovalHandlerOptions,
 ): Pick<LogClient, "onRemoved" | "onRemovalDisputed" | "onSuperseded"> {

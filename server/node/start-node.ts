@@ -8,7 +8,10 @@ import { NodeStats } from "../replica/node-stats.ts";
 import { recover } from "../data-dir/recover.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 
-/** Starts a member: recovers it and joins its peers. It takes part from then on, but may not know a leader yet. */
+/**
+ * Starts a member: recovers its state and connects it to its peers. It then participates in Raft, but may not know a
+ * leader yet.
+ */
 export async function startNode(config: NodeConfig, dependencies: NodeDependencies): Promise<Node> {
   const { clock } = dependencies;
   const stats = dependencies.stats ?? new NodeStats({ nowMs: () => clock.monotonicMs() });
@@ -35,7 +38,10 @@ export async function startNode(config: NodeConfig, dependencies: NodeDependenci
   }).node();
 }
 
-/** Before anybody is served, so nobody waits for it (--bootstrap-defrag-threshold-megabytes). */
+/**
+ * Defragments the store before any client is served, so that no request waits for it
+ * (--bootstrap-defrag-threshold-megabytes).
+ */
 async function defragmentAtStart(
   { replica: { machine, store } }: Recovered,
   { bootstrapDefragBytes: threshold }: Pick<NodeConfig, "bootstrapDefragBytes">,

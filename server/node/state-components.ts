@@ -41,7 +41,7 @@ export interface StateComponents {
   readonly openReads: () => number;
 }
 
-/** Creates the store's components of a member from its recovered state. */
+/** Creates a member's store components from its recovered state. */
 export function makeStateComponents(
   config: NodeConfig,
   dependencies: NodeDependencies,

@@ -8,7 +8,7 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/** How far the state machine has come, and who waits for it to come further. */
+/** Tracks the index up to which the state machine has applied the log, and lets callers wait for a later index. */
 export class AppliedIndex {
   #index: Index;
   #waiters: Waiter[] = [];
@@ -29,7 +29,7 @@ export class AppliedIndex {
     });
   }
 
-  /** As `atLeast`, but false if that takes longer. */
+  /** Like `atLeast`, but resolves with true, or with false if the timeout expires first. */
   async atLeastWithin(index: Index, timeoutMs: number, clock: Clock): Promise<boolean> {
     if (this.#index >= index) return true;
     return new Promise<boolean>((resolve, reject) => {
@@ -59,7 +59,7 @@ export class AppliedIndex {
     for (const waiter of due) waiter.resolve();
   }
 
-  /** Nobody will be served any more. */
+  /** Rejects all current waiters with the fault. */
   fail(fault: Fault): void {
     const waiters = this.#waiters;
     this.#waiters = [];

@@ -10,7 +10,7 @@ import type { Compactor } from "./store/compactor.ts";
 import type { Logins } from "./logins.ts";
 import type { SpaceAlarm } from "./space-alarm.ts";
 
-/** How long a removed member goes on, so that its peers still hear what it has promised. */
+/** How long a removed member keeps running, so that its peers still receive its acknowledgments. */
 const REMOVED_GRACE_MS = 1000;
 
 export interface ApplyEffectsOptions {
@@ -22,13 +22,13 @@ export interface ApplyEffectsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly spaceAlarm: SpaceAlarm;
-  /** The cluster has another version now; `isLower`: it is on its way back. */
+  /** Called when the cluster version has changed. `isDowngrade` is true if the new version is lower. */
   readonly onClusterVersion: (isDowngrade: boolean) => void;
-  /** The cluster has removed this member, a while ago. */
+  /** Called after a grace period when the cluster has removed this member. */
   readonly onSelfRemoved: () => void;
 }
 
-/** What follows outside the replicated state from what was applied to it. */
+/** Carries out the side effects that applied entries have outside the replicated state. */
 export class ApplyEffects {
   readonly #options: ApplyEffectsOptions;
 
@@ -93,7 +93,7 @@ export class ApplyEffects {
     const { selfId, log, clock, logger, onSelfRemoved } = this.#options;
     logger.info("removed member", { "removed-remote-peer-id": hexId(id) });
     log.removeMember(id);
-    // Messages that are on their way may still be needed by the others.
+    // The other members may still need the messages that are in flight.
     if (id === selfId) clock.after(REMOVED_GRACE_MS, onSelfRemoved);
   }
 }

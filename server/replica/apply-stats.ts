@@ -8,14 +8,14 @@ import { OperationDurations, operationName, type OperationStats } from "./operat
 const SLOW_APPLY_MS = 100;
 const BOUNDS_SECONDS = doublingBounds(0.0001, 20);
 
-/** Hears of everything that took longer than --warning-apply-duration. */
+/** Called for every request that took longer than --warning-apply-duration. */
 export type SlowRequestListener = (
   operation: string,
   tookMs: number,
   request: InternalRaftRequest | RangeRequest,
 ) => void;
 
-/** How long applying and reading took, by operation. */
+/** The durations of applied requests and of reads, by operation. */
 export class ApplyStats {
   readonly #slowMs: number;
   readonly #onSlow: SlowRequestListener;
@@ -29,10 +29,10 @@ export class ApplyStats {
     this.#onSlow = onSlow;
   }
 
-  /** A request of the log was applied. */
+  /** Records that the request of a log entry was applied. */
   onApplied(request: InternalRaftRequest, fault: Fault | undefined, tookMs: number): void {
     const operation = operationName(request);
-    // As etcd sees it: a revision that is compacted is an answer.
+    // As in etcd, the fault "compacted" counts as a success.
     this.#applied.observe(operation, fault === undefined || fault === "compacted", tookMs);
     this.#reportIfSlow(operation, tookMs, request);
   }

@@ -4,10 +4,10 @@ import { InternalRaftRequestSchema } from "../proto/gen/raft_internal_pb.js";
 import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
 import { encodePutEntry, encodeTxnEntry, type EntryOrigin } from "../proto/entry-codec.ts";
 
-/** What is to be done to the replicated state, as its proposer says it. */
+/** An operation on the replicated state, as its proposer specifies it. */
 export type Command = Omit<MessageInitShape<typeof InternalRaftRequestSchema>, "header" | "ID" | "$typeName">;
 
-/** A command as the log holds it, in the name of whoever asks for it. */
+/** Encodes a command as the data of a log entry, on behalf of `caller`. */
 export function encodeCommand(command: Command, id: bigint, caller: Caller | undefined): Uint8Array {
   const { username, revision } = caller ?? ANONYMOUS_CALLER;
   const authRevision = BigInt(revision);

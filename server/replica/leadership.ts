@@ -2,19 +2,22 @@ import { NO_NODE, type NodeId } from "../base/ids.ts";
 import type { PauseDetector } from "../consensus/pause-detector.ts";
 import type { RequestContext } from "./proposals.ts";
 
-/** For tests: nothing was missed. */
+/** The default for tests: a pause detector that never detects a pause. */
 const ALWAYS_CURRENT: Pick<PauseDetector, "isCurrent" | "check"> = { isCurrent: true, check: () => undefined };
 
-/** Who leads, as this member sees it, and who wants to know when that changes. */
+/** Tracks the leader as this member sees it, and notifies listeners of changes. */
 export class Leadership {
-  /** Asks for what is a leader's to do: it is not begun once another member may lead. */
+  /**
+   * The request context for work that only the leader may do. It is canceled whenever another member may be the leader,
+   * so that such work does not start.
+   */
   readonly context: RequestContext;
   readonly #pauseDetector: Pick<PauseDetector, "isCurrent" | "check">;
   #leader: NodeId = NO_NODE;
   #isLeader = false;
   #changes = 0;
   readonly #listeners = new Set<() => void>();
-  /** Monotonic ms since when there is no leader; undefined while there is one. */
+  /** The monotonic time since which there has been no leader, or undefined while there is one. */
   #leaderlessSinceMs: number | undefined;
 
   constructor(pauseDetector = ALWAYS_CURRENT) {
@@ -36,14 +39,14 @@ export class Leadership {
   }
 
   /**
-   * Whether this member leads and the cluster has confirmed it since it came to office, and since it last stood still. What
-   * a leader does because it is due (expiry, compaction, checks) it does only then.
+   * Whether this member is the leader, and the cluster has confirmed that since its election and since its last process
+   * pause. A leader does timed work (lease expiry, compaction, checks) only while this is true.
    */
   get isConfirmedLeader(): boolean {
     return this.#isLeader && this.#pauseDetector.isCurrent;
   }
 
-  /** How many leaders this member has seen. */
+  /** The number of leader changes that this member has seen. */
   get changes(): number {
     return this.#changes;
   }
@@ -53,13 +56,19 @@ export class Leadership {
     return this.#leaderlessSinceMs;
   }
 
-  /** Runs at every change of leader or of this member's own role, until it is taken back. */
+  /**
+   * Registers a listener for every change of the leader or of this member's role. Returns a function that unregisters
+   * it.
+   */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** This member could not have heard of a leader for so long: that time does not count. */
+  /**
+   * Excludes a process pause from the time without a leader, because this member could not have learned of a leader
+   * during it.
+   */
   afterPause(pausedMs: number): void {
     if (this.#leaderlessSinceMs !== undefined) this.#leaderlessSinceMs += pausedMs;
   }

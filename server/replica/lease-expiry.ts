@@ -14,28 +14,34 @@ import type { Command } from "./command.ts";
 import type { WorkQueue } from "../scheduling/work-queue.ts";
 import type { Replica } from "../data-dir/replica.ts";
 
-/** How often expired leases are looked for, and how many may be revoked each time: 1000 a second (etcd's lessor). */
+/**
+ * How often the leader checks for expired leases, and how many it may revoke each time. That makes 1,000 per second, as
+ * in etcd's lessor.
+ */
 const EXPIRY_TICK_MS = 500;
 const REVOKES_PER_TICK = 500;
 /** How many remaining TTLs one tick may write to the log (feature LeaseCheckpoint). */
 const CHECKPOINTS_PER_ENTRY = 1000;
-/** How long what was committed may take to be applied before a lease is looked at (etcd's applyTimeout). */
+/** How long a lease request waits for committed entries to be applied (etcd's applyTimeout). */
 const APPLY_TIMEOUT_MS = 1000;
-/** How long one question to the leader may take: it may wait for what is committed to be applied. */
+/** The timeout of one request to the leader, which may itself wait for committed entries to be applied. */
 const ATTEMPT_TIMEOUT_MS = 2 * APPLY_TIMEOUT_MS;
-/** How long a keep-alive waits for a lease that has expired to be revoked, or for a leader. */
+/** The poll interval while a keep-alive waits for an expired lease to be revoked, or for a leader. */
 const POLL_MS = 50;
-/** The same where the leader has said that it has to wait: thousands may expire at once, and ask through few connections. */
+/**
+ * The retry interval after the leader has responded that the request must wait. It is longer, because thousands of
+ * leases may expire at once, and their requests share a few connections.
+ */
 const EXPIRED_RETRY_MS = 500;
 
-/** Asking again would not change it, or would make it worse. */
+/** Faults for which a retry would change nothing, or would make matters worse. */
 const FINAL_FAULTS: ReadonlySet<Fault> = new Set(["lease-not-found", "too-many-requests"]);
 
 export interface LeaseExpiryOptions {
   readonly replica: Replica;
   readonly leadership: Leadership;
   readonly applied: AppliedIndex;
-  /** Up to where the log is committed, as this member knows. */
+  /** Returns the commit index that this member knows. */
   readonly committed: () => Index;
   /** Resolves once this member has applied everything that the cluster had committed when it was called. */
   readonly catchUp: () => Promise<void>;
@@ -45,7 +51,7 @@ export interface LeaseExpiryOptions {
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly hasCheckpoints: boolean;
-  /** A lease that is known is renewed without waiting for what is committed to be applied. */
+  /** Whether a known lease is renewed without waiting for committed entries to be applied. */
   readonly hasFastKeepAlive?: boolean;
   readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<unknown>;
   readonly stats?: NodeStats | undefined;
@@ -55,7 +61,7 @@ export interface LeaseExpiryOptions {
 export class LeaseExpiry {
   readonly #options: LeaseExpiryOptions;
   readonly #timer: Timer;
-  /** When the leases got their time anew. */
+  /** When this member last became the primary lessor, which reset the TTLs of all leases. */
   #promotedMs = 0;
   readonly #stats: NodeStats;
 
@@ -75,7 +81,10 @@ export class LeaseExpiry {
     this.#timer.cancel();
   }
 
-  /** The new leader gives every lease its full time again, plus an election: nobody could renew meanwhile. */
+  /**
+   * Promotes or demotes the lessor to match this member's role. A new leader gives every lease its full TTL plus an
+   * election timeout, because clients could not renew during the election.
+   */
   onLeadership(): void {
     const { leadership, replica, clock, electionTimeoutMs } = this.#options;
     const { lessor } = replica.machine;
@@ -95,13 +104,13 @@ export class LeaseExpiry {
     }
   }
 
-  /** A leader could hear no renewals since a moment: that time does not count. */
+  /** Postpones lease expiry by the time since `sinceMs`, during which the leader could not receive renewals. */
   postpone(sinceMs: number): void {
     const { replica, clock } = this.#options;
     replica.machine.lessor.postpone(clock.monotonicMs() - Math.max(sinceMs, this.#promotedMs));
   }
 
-  /** Seconds that the lease has again. Faults: lease-not-found, timeout, no-leader. */
+  /** Renews a lease, and resolves with its new TTL in seconds. Faults: lease-not-found, timeout, no-leader. */
   async renew(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#runOnLeader(
       context,
@@ -111,14 +120,15 @@ export class LeaseExpiry {
   }
 
   /**
-   * As `renew`, for another member, on the leader only. An expired lease is still there until it is revoked: whoever asks does so again
-   * later, and does not keep others from asking. Faults: not-primary-lessor, timeout-wait-applied.
+   * Like `renew`, but for a request that another member forwarded to the leader. An expired lease exists until it is
+   * revoked. Instead of waiting for that and blocking other requests, this rejects, and the peer retries later. Faults:
+   * not-primary-lessor, timeout-wait-applied.
    */
   async renewAsLeader(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#renewNow(id, context, () => Promise.reject(new DomainError("timeout-wait-applied")));
   }
 
-  /** `onExpired` is waited for before a lease that has expired is looked at again. */
+  /** Renews a lease on the leader. If the lease has expired, it awaits `onExpired` and then checks again. */
   async #renewNow(id: LeaseId, context: RequestContext, onExpired: () => Promise<void>): Promise<number> {
     const { replica, clock, propose, leadership, hasCheckpoints, hasFastKeepAlive } = this.#options;
     for (;;) {
@@ -130,7 +140,7 @@ export class LeaseExpiry {
       switch (renewal.kind) {
         case "renewed":
           this.#stats.leases.renewed++;
-          // The checkpoint would otherwise shorten the lease again after the next change of leader.
+          // Clear the checkpoint, which would otherwise shorten the lease again after the next leader change.
           if (renewal.hadCheckpoint && hasCheckpoints) {
             await propose({ leaseCheckpoint: { checkpoints: [{ ID: id, remainingTTL: 0n }] } });
           }
@@ -153,7 +163,9 @@ export class LeaseExpiry {
     );
   }
 
-  /** As `timeToLive`, on the leader only. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied. */
+  /**
+   * Like `timeToLive`, but works only on the leader. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied.
+   */
   async timeToLiveAsLeader(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
     const { replica, clock, workQueue } = this.#options;
     await this.#waitUntilAuthoritative(id);
@@ -172,9 +184,11 @@ export class LeaseExpiry {
   }
 
   /**
-   * The gate of all that is said of a lease: this member leads, knows that, and has applied what is committed, so that it
-   * knows every lease that somebody was granted. Fault: lease-not-found, which ends the owner's renewals for good. A leader that is
-   * cut off does not know for an election timeout that another one leads and grants leases, so a quorum has to confirm that.
+   * Waits until this member can give an authoritative response about a lease. It must be the confirmed leader and have
+   * applied all committed entries, so that it knows every lease that was granted.
+   *
+   * The fault lease-not-found makes the owner stop renewing permanently, so it requires confirmation by a quorum. For
+   * an election timeout, a partitioned leader does not know that another leader is granting leases.
    */
   async #waitUntilAuthoritative(id: LeaseId): Promise<void> {
     const { leadership, applied, committed, catchUp, clock, replica } = this.#options;
@@ -190,7 +204,10 @@ export class LeaseExpiry {
     if (!isKnown()) throw new DomainError("lease-not-found");
   }
 
-  /** Does it here or at the leader, going after the leader while it moves, until the request times out. */
+  /**
+   * Runs a request locally if this member is the leader, and forwards it to the leader otherwise. Retries across leader
+   * changes until the request times out.
+   */
   async #runOnLeader<T>(
     context: RequestContext,
     runLocally: () => Promise<T>,
@@ -204,12 +221,14 @@ export class LeaseExpiry {
         if (leadership.isLeader) return await runLocally();
         const leader = leadership.leader === NO_NODE ? undefined : replica.machine.membership.member(leadership.leader);
         const timeoutMs = deadlineMs - clock.monotonicMs();
-        // A leader that stands still says nothing, and the lease may not live until it does: the next one is asked instead.
+        // A paused leader does not respond, and the lease may expire before it does. The request therefore moves on to
+        // the next leader.
         if (leader && timeoutMs > 0) {
           return await this.#rejectOnLeaderChange(forward(leader.peerUrls, Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS)));
         }
       } catch (error) {
-        // Another leader, or the same one a little later, may say something else. Anything that is neither is a bug.
+        // A retry may get a different response, from another leader or from the same one. An error that is neither a
+        // fault nor a failed peer call is a bug.
         const isTransient =
           error instanceof DomainError ? !FINAL_FAULTS.has(error.fault) : error instanceof PeerCallError;
         if (!isTransient) throw error;
@@ -221,7 +240,7 @@ export class LeaseExpiry {
     }
   }
 
-  /** The answer of a leader; rejects with leader-changed as soon as another one leads. */
+  /** Resolves with the leader's response, or rejects with leader-changed as soon as another member becomes leader. */
   #rejectOnLeaderChange<T>(response: Promise<T>): Promise<T> {
     const { leadership } = this.#options;
     const originalLeader = leadership.leader;
@@ -239,10 +258,10 @@ export class LeaseExpiry {
     const { replica, leadership, clock, propose } = this.#options;
     const { auth, lessor } = replica.machine;
     if (!leadership.isConfirmedLeader || !lessor.isPrimary) return;
-    // Revoking deletes keys, so with auth on somebody has to answer for it.
+    // Revoking deletes keys, so it needs an authorized user while authentication is enabled.
     const caller = auth.isEnabled ? { username: ROOT, revision: auth.revision } : undefined;
     for (const id of lessor.expired(clock.monotonicMs(), REVOKES_PER_TICK)) {
-      // One that fails is reported as expired again a little later.
+      // If a revocation fails, the lessor reports the lease as expired again a little later.
       propose({ leaseRevoke: { ID: id } }, caller, leadership.context).then(
         () => {
           this.#stats.leases.expired++;

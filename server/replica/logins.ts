@@ -2,23 +2,26 @@ import { SimpleTokens, tokenIndex } from "../auth/simple-tokens.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 
-/** Calls that may wait at once for a login to reach this member: tokens are not secrets that only clients can make up. */
+/**
+ * The maximum number of calls that may wait for this member to apply a login. The limit is needed because a caller can
+ * forge a token that names a future index.
+ */
 const MAX_WAITING = 1000;
 
 export interface LoginsOptions {
   readonly clock: Clock;
   readonly applied: AppliedIndex;
   readonly ttlMs: number;
-  /** How long a token may wait for this member to catch up with the one that gave it out. */
+  /** How long a call may wait for this member to catch up with the member that issued its token. */
   readonly timeoutMs: number;
 }
 
-/** Who has logged in with a simple token, as far as this member has applied the log. */
+/** Tracks the users who have logged in with a simple token, as far as this member has applied the log. */
 export class Logins {
   readonly #options: LoginsOptions;
   readonly #tokens: SimpleTokens;
   #waiting = 0;
-  /** Time in which nobody could use a token. */
+  /** The total duration of process pauses, during which no token could be used. */
   #pausedMs = 0;
 
   constructor(options: LoginsOptions) {
@@ -30,22 +33,25 @@ export class Logins {
     this.#tokens.assign(token, username, this.#nowMs());
   }
 
-  /** The process has stood still: that time does not count. */
+  /** Excludes a process pause from the age of all tokens. */
   afterPause(pausedMs: number): void {
     this.#pausedMs += pausedMs;
   }
 
-  /** The user's password is another one now, or the user is gone. */
+  /** Revokes a user's tokens. Call it when the user's password changes or the user is deleted. */
   revokeUser(username: string): void {
     this.#tokens.dropUser(username);
   }
 
-  /** Auth is off. */
+  /** Revokes all tokens. Call it when authentication is disabled. */
   clear(): void {
     this.#tokens.clear();
   }
 
-  /** Whose token it is; undefined: nobody's. Waits only for a login that this member has not come to yet. */
+  /**
+   * Returns the user that a token belongs to, or undefined if the token is invalid. Waits only if this member has not
+   * applied the login yet.
+   */
   userOf(token: string): string | undefined | Promise<string | undefined> {
     const index = tokenIndex(token);
     if (index === undefined) return undefined;

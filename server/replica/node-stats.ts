@@ -9,16 +9,16 @@ import { OperationDurations } from "./operation-durations.ts";
 const LATENCY_BOUNDS_SECONDS = doublingBounds(0.001, 14);
 
 export interface NodeStatsOptions {
-  /** A monotonic clock in milliseconds; without one nothing takes any time. */
+  /** A monotonic clock in milliseconds. Without one, all durations are zero. */
   readonly nowMs?: (() => number) | undefined;
-  /** Applying or reading that takes longer is slow (etcd's --warning-apply-duration). */
+  /** An apply or a read that takes longer than this counts as slow (etcd's --warning-apply-duration). */
   readonly slowApplyMs?: number | undefined;
   readonly onSlowApply?: SlowRequestListener | undefined;
 }
 
 /**
- * What a member has done since its process started, in plain numbers: the parts count, and whoever shows the metrics gives
- * the numbers their names. They outlive the replicated state, which a snapshot replaces.
+ * A member's counters and histograms since its process started. The components update these plain numbers, and the code
+ * that exports the metrics names them. They outlive the replicated state, which a snapshot replaces.
  */
 export class NodeStats {
   readonly #nowMs: () => number;
@@ -27,13 +27,13 @@ export class NodeStats {
   readonly log = new LogStats();
   readonly disk = {
     commitSeconds: new Distribution(DISK_BOUNDS_S),
-    /** The part of a commit that the store takes. */
+    /** The part of a commit that is spent writing to the store. */
     commitWriteSeconds: new Distribution(DISK_BOUNDS_S),
     defragSeconds: new Distribution(doublingBounds(0.1, 13)),
     defragsRunning: 0,
-    /** From the moment that a snapshot is taken to the moment that it is released. */
+    /** The time from taking a snapshot to releasing it. */
     snapshotSeconds: new Distribution(doublingBounds(0.01, 17)),
-    /** A database that came from the leader: all of it, and the sync of its file. */
+    /** The total time to receive a snapshot from the leader, and the time to sync it to disk. */
     receivedSeconds: new Distribution(doublingBounds(0.1, 10)),
     receivedSyncSeconds: new Distribution(DISK_BOUNDS_S),
   };
@@ -56,13 +56,13 @@ export class NodeStats {
     revoked: 0,
     renewed: 0,
     expired: 0,
-    /** A second to three months. */
+    /** The buckets range from one second to three months. */
     ttlSeconds: new Distribution(doublingBounds(1, 24)),
   };
   readonly watches = { streams: 0, sentEvents: 0, pendingEvents: 0 };
-  /** From the arrival of a request to its outcome. */
+  /** The time from the arrival of a request to its outcome. */
   readonly requests = new OperationDurations(LATENCY_BOUNDS_SECONDS);
-  /** How long it takes to hand responses to watch streams. */
+  /** How long it takes to pass responses to watch streams. */
   readonly watchSending = {
     eventsSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
     perEventSeconds: new Distribution(LATENCY_BOUNDS_SECONDS),
@@ -72,7 +72,7 @@ export class NodeStats {
   readonly health = {
     successes: 0,
     failures: 0,
-    /** By probe and check. */
+    /** Keyed by probe and check name. */
     checks: new Map<string, HealthCheckStats>(),
   };
 
@@ -81,7 +81,7 @@ export class NodeStats {
     this.apply = new ApplyStats(slowApplyMs, onSlowApply);
   }
 
-  /** Runs a task and observes the seconds that it took, unless it failed. */
+  /** Runs a task, and records its duration in seconds unless it fails. */
   async timed<T>(seconds: Distribution, task: () => Promise<T>): Promise<T> {
     const stop = this.start(seconds);
     const result = await task();
@@ -89,7 +89,7 @@ export class NodeStats {
     return result;
   }
 
-  /** Begins to measure; the result ends it and observes the seconds. */
+  /** Starts a measurement. The returned function stops it and records the duration in seconds. */
   start(seconds: Distribution): () => void {
     const startMs = this.#nowMs();
     return () => {
@@ -97,7 +97,7 @@ export class NodeStats {
     };
   }
 
-  /** The same for a response to a watcher with so many events. */
+  /** Like `start`, but for sending a watch response with this many events. */
   startSending(events: number): () => void {
     const { eventsSeconds, perEventSeconds, controlSeconds } = this.watchSending;
     if (events === 0) return this.start(controlSeconds);
@@ -134,7 +134,7 @@ export class NodeStats {
   }
 }
 
-/** What one check of one probe has found. */
+/** The results of one check of one health probe. */
 export interface HealthCheckStats {
   readonly probe: string;
   readonly name: string;

@@ -1,6 +1,6 @@
 import { Distribution } from "../base/distribution.ts";
 
-/** Fields of a request that say nothing of what is asked for. */
+/** The fields of a request that do not identify its operation. */
 const NON_OPERATION_FIELDS = new Set(["$typeName", "$unknown", "header", "ID"]);
 
 /** How long one kind of operation took, in seconds. */
@@ -37,7 +37,10 @@ export class OperationDurations {
   }
 }
 
-/** etcd's name of the one operation that a request for the log holds: its field, with a capital. The hot ones are not searched for. */
+/**
+ * Returns etcd's name for the single operation in a Raft request, which is its field name, capitalized. Put and Txn are
+ * the most frequent, so they are checked directly instead of searched for.
+ */
 export function operationName(request: { readonly put?: unknown; readonly txn?: unknown }): string {
   if (request.put !== undefined) return "Put";
   if (request.txn !== undefined) return "Txn";

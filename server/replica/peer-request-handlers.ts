@@ -13,15 +13,15 @@ export interface PeerRequestHandlersOptions {
   readonly replica: Replica;
   readonly hashing: Hashing;
   readonly failureCheck: ApplyFailureCheck;
-  /** Who the members are before the log tells it. */
+  /** The members to report until the log has defined the membership. */
   readonly initialMembers: readonly RemoteMember[];
-  /** These ask the peers themselves, so they are there a little later. */
+  /** These are getters, because the components send requests to peers themselves and are therefore created later. */
   readonly leases: () => LeaseExpiry;
   readonly changes: () => MemberChanges;
   readonly linearizable: () => Promise<void>;
 }
 
-/** What the replicated state answers to peers. */
+/** Creates the handlers that respond to peers' requests from the replicated state. */
 export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): PeerRequestHandlers {
   const { replica } = options;
   const membership = () => replica.machine.membership;

@@ -26,7 +26,7 @@ export interface RequestContext {
   readonly isCancelled: boolean;
   /** The consumer of the response, if the request came from a client. */
   readonly consumer?: ResponseConsumer | undefined;
-  /** The request has already taken effect, so its response does not wait for memory. */
+  /** Whether the request has already taken effect. If so, its response does not wait for memory. */
   readonly isDone?: boolean;
 }
 
@@ -93,7 +93,7 @@ export class Proposals<Outcome> implements ProposalSource {
 
   /**
    * Proposes the bytes that `encode` produces for a new request ID. Resolves with the outcome of applying the entry,
-   * and rejects on a timeout. If `asker` is canceled while the proposal is queued, it is never submitted.
+   * and rejects on a timeout. If the request is canceled while the proposal is queued, it is never submitted.
    */
   propose(
     encode: (id: bigint) => Uint8Array,

@@ -48,7 +48,10 @@ export class SpaceAlarm {
     this.#options = options;
   }
 
-  /** Call it for a write that does not fit now. Resolves if it fits after all. Otherwise raises the alarm and rejects. */
+  /**
+   * Handles a write that does not currently fit. Resolves if it fits after another check. Otherwise raises the alarm
+   * and rejects.
+   */
   async admit(costBytes: number): Promise<void> {
     const { requestTimeoutMs, replica } = this.#options;
     if (!(await this.#completesWithin(requestTimeoutMs, this.#joinCheck(costBytes)))) throw new DomainError("timeout");
@@ -57,7 +60,7 @@ export class SpaceAlarm {
     throw new DomainError("no-space");
   }
 
-  /** Call it for an applied write that did not fit. `isCurrent` means that the member's size is known to be up to date. */
+  /** Handles an applied write that did not fit. `isCurrent` means that the member's size is known to be up to date. */
   onExceeded(costBytes: number, isCurrent: boolean): void {
     if (isCurrent) return this.#raise();
     this.#deferredWrites++;

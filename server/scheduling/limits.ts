@@ -11,14 +11,14 @@ export interface QueueLimits {
   readonly timeMs?: number;
   /** Serves the waiters' keys round-robin instead of in order of arrival. */
   readonly isFair?: boolean;
-  /** Never resumes a cancelled waiter. By default it resumes, so that it can release what it holds. */
+  /** Never resumes a canceled waiter. By default it resumes, so that it can release what it holds. */
   readonly dropsCancelled?: boolean;
 }
 
 /** Slices of long work, such as large reads and compaction. Ten such jobs delay an iteration no more than one does. */
 export const SLICED_WORK: QueueLimits = { waiters: 1 };
 
-/** Steps of up to a millisecond. One is harmless, but sixty connections may each bring one in the same iteration. */
+/** Steps of up to a millisecond. One is harmless, but sixty connections may each need one in the same iteration. */
 export const SHORT_WORK: QueueLimits = { waiters: 16, timeMs: 1 };
 
 /**
@@ -27,13 +27,13 @@ export const SHORT_WORK: QueueLimits = { waiters: 16, timeMs: 1 };
  */
 export const HANDSHAKES: QueueLimits = { waiters: 1, isFair: true, dropsCancelled: true };
 
-/** Cancelled waiters do not count against a queue's limit. One step removes at most this many. */
+/** Canceled waiters do not count against a queue's limit. One step removes at most this many. */
 export const MAX_CANCELLED_WAITERS = 1000;
 
-/** The input of all HTTP/2 connections together. */
+/** The time limit for processing the input of all HTTP/2 connections together. */
 export const ALL_INPUT_MS = 15;
-/** The input of one HTTP/2 connection. */
+/** The time limit for processing the input of one HTTP/2 connection. */
 export const CONNECTION_INPUT_MS = 3;
 
-/** Applying committed entries. A longer slice would delay heartbeats and responses. */
+/** The time slice for applying committed entries. A longer slice would delay heartbeats and responses. */
 export const APPLY_SLICE_MS = 4;

@@ -11,7 +11,10 @@ export interface Cancellable {
 /** A waiter without an owner is only its function, which saves an allocation. */
 type Waiter = (() => void) | { readonly resume: () => void; readonly owner: Cancellable };
 
-/** Spreads work over event-loop iterations. Work awaits `next` before each step, and the limits say how many steps run. */
+/**
+ * Spreads work over event-loop iterations. Callers await `next` before each step, and the limits determine how many
+ * steps run per iteration.
+ */
 export class WorkQueue {
   readonly #clock: LoopClock;
   readonly #limits: QueueLimits;

@@ -1,12 +1,12 @@
-/** The longest delay that Node's timers know; they take a longer one for a millisecond. */
+/** The longest delay that Node's timers support. They treat a longer delay as one millisecond. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
-/** A timer that runs. */
+/** A handle that cancels a scheduled timer. */
 export interface RunningTimer {
   cancel(): void;
 }
 
-/** Runs once after a delay of any length. The process does not end meanwhile, unless it may. */
+/** Runs a function once after a delay of any length. The timer keeps the process alive unless `keepsAlive` is false. */
 export function after(
   delayMs: number,
   run: () => void,
@@ -27,7 +27,7 @@ function afterLong(delayMs: number, run: () => void, keepsAlive: boolean): Runni
   return { cancel: () => next.cancel() };
 }
 
-/** Runs again and again, with a period of any length. */
+/** Runs a function repeatedly, with a period of any length. */
 export function every(periodMs: number, run: () => void): RunningTimer {
   if (periodMs <= MAX_DELAY_MS) {
     const timer = setInterval(run, periodMs);

@@ -1,6 +1,6 @@
 import { after } from "./after.ts";
 
-/** Waits, for a time of any length. The process does not end meanwhile, unless it may. */
+/** Resolves after a delay of any length. The wait keeps the process alive unless `keepsAlive` is false. */
 export function pause(delayMs: number, options?: { readonly keepsAlive?: boolean }): Promise<void> {
   return new Promise((resolve) => {
     after(delayMs, resolve, options);

@@ -7,11 +7,11 @@ import { pause } from "../../ports/pause.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 
-/** How long a peer may take to say what became of an entry, and how long it is left alone after that. */
+/** How long a peer may take to report its outcome for an entry, and the delay before the peers are polled again. */
 const PEER_TIMEOUT_MS = 1000;
 const RETRY_MS = 100;
 
-/** This member has made another state of the log than the others have: it must not go on. */
+/** The fatal error of a member whose state differs from its peers' after it has applied the same log. */
 export class DivergenceError extends Error {
   override readonly name = "DivergenceError";
 }
@@ -23,7 +23,7 @@ export interface ApplyFailureCheckOptions {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** This member is the odd one out: the process has to end. */
+  /** Called when this member disagrees with the majority. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -34,7 +34,7 @@ export interface ApplyFailureCheckOptions {
  */
 export class ApplyFailureCheck {
   readonly #options: ApplyFailureCheckOptions;
-  /** The entry at which this member stands still. */
+  /** The entry that failed to apply, and at which this member is blocked. */
   #failingIndex: Index | undefined;
   readonly #disputedIndexes = new Set<Index>();
   #isStopped = false;
@@ -43,7 +43,10 @@ export class ApplyFailureCheck {
     this.#options = options;
   }
 
-  /** What became of an entry here. A peer that asks has failed at it: if this member has not, one of them is wrong. */
+  /**
+   * Returns this member's outcome for an entry. A peer that requests it has failed to apply the entry. If this member
+   * applied it, one of the two is wrong, so this member also checks its outcome against the majority.
+   */
   reportOutcome(index: Index): EntryOutcome {
     const { consistentIndex, failedEntries } = this.#options.replica.machine;
     if (this.#failingIndex === index || failedEntries.list.includes(index)) return "failed";
@@ -55,7 +58,10 @@ export class ApplyFailureCheck {
     return "applied";
   }
 
-  /** Resolves when the entry is to be passed over, as the others do. Rejects with a DivergenceError, or a fault: stopped. */
+  /**
+   * Resolves when the entry is to be skipped, because most voters failed to apply it too. Rejects with a
+   * DivergenceError, or with the fault "stopped".
+   */
   async confirmSkip(index: Index, cause: unknown): Promise<void> {
     const { selfId, logger } = this.#options;
     this.#failingIndex = index;
@@ -89,7 +95,10 @@ export class ApplyFailureCheck {
     );
   }
 
-  /** What became of the entry on most voters. A tie counts as applied: what can be done is right. */
+  /**
+   * Returns the entry's outcome on the majority of voters. A tie counts as applied, because an entry that can be
+   * applied should be.
+   */
   async #majorityOutcome(index: Index, localOutcome: EntryOutcome): Promise<EntryOutcome> {
     const { replica, clock } = this.#options;
     for (;;) {

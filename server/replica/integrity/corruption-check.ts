@@ -17,7 +17,7 @@ import type { Replica } from "../../data-dir/replica.ts";
 /** How long a peer may take to hash its store. */
 const HASH_TIMEOUT_MS = 5000;
 
-/** A member's data differs from its peers': it must not serve. */
+/** The error of a member whose data differs from its peers'. The member must not serve clients. */
 export class CorruptionError extends ExplainedError {
   override readonly name = "CorruptionError";
 }
@@ -31,11 +31,11 @@ export interface CorruptionCheckOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
-  /** Resolves when this member has applied all that was committed before the call. */
+  /** Resolves once this member has applied everything that was committed before the call. */
   readonly catchUp: () => Promise<void>;
-  /** How often the leader compares the whole data of all members; undefined: never. */
+  /** How often the leader compares the full data of all members. Undefined disables the check. */
   readonly corruptCheckMs: number | undefined;
-  /** How often the leader compares the hashes of finished compactions; undefined: never. */
+  /** How often the leader compares the hashes of finished compactions. Undefined disables the check. */
   readonly compactHashCheckMs: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface CorruptionCheckOptions {
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   readonly #timers: readonly Timer[];
-  /** The newest compaction that all members agreed on; older ones need no look. */
+  /** The newest compaction on which all members agreed. Older ones need no check. */
   #agreedRevision = 0;
 
   constructor(options: CorruptionCheckOptions) {
@@ -62,7 +62,10 @@ export class CorruptionCheck {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** While this member leads; a round that takes longer than the time between two is not joined by a second. */
+  /**
+   * Runs a check periodically while this member is the confirmed leader. A round is skipped if the previous one is
+   * still running.
+   */
   #schedule(intervalMs: number | undefined, failureMessage: string, check: () => Promise<void>): readonly Timer[] {
     const { clock, leadership, logger } = this.#options;
     if (intervalMs === undefined) return [];
@@ -84,7 +87,10 @@ export class CorruptionCheck {
     ];
   }
 
-  /** Before this member serves: rejects with a CorruptionError if a peer at the same point has other data. */
+  /**
+   * Runs the initial check, before this member serves clients. Rejects with a CorruptionError if a peer has different
+   * data at the same revision.
+   */
   async runInitialCheck(): Promise<void> {
     const { hashing, logger } = this.#options;
     const local = await hashing.hashKv(0);
@@ -102,8 +108,9 @@ export class CorruptionCheck {
   }
 
   /**
-   * The same data has to have the same hash, and no follower can be ahead of a leader that has caught up with the log
-   * (etcd's PeriodicCheck). One alarm a round: with it the cluster serves no more.
+   * Compares the full data of all members (etcd's PeriodicCheck). The same revisions must have the same hash, and no
+   * follower can be ahead of a leader that has caught up with the log. A round raises at most one alarm, because one is
+   * enough to stop the cluster from serving.
    */
   async #compareAll(): Promise<void> {
     const { selfId, hashing, catchUp, logger } = this.#options;
@@ -126,7 +133,7 @@ export class CorruptionCheck {
     logger.info("finished peer corruption check", { "number-of-peers-checked": responses.length });
   }
 
-  /** The newest compaction that everybody has finished has to have one hash. */
+  /** Checks that the newest compaction that all members have finished has the same hash on each of them. */
   async #compareCompactions(): Promise<void> {
     const { replica, logger } = this.#options;
     const unchecked = replica.machine.mvcc.cachedHashes().filter(({ revision }) => revision > this.#agreedRevision);
@@ -138,7 +145,10 @@ export class CorruptionCheck {
     logger.info("finished compaction hash check", { "number-of-hashes-checked": checked });
   }
 
-  /** Of a member that is away, or has gone through the compaction in two runs, nothing can be said. */
+  /**
+   * Compares the hashes of one compaction. A member that is unreachable, or that was interrupted and resumed the
+   * compaction, has no comparable hash, so the result may be inconclusive.
+   */
   async #compareCompaction(local: HashKvResult): Promise<"settled" | "open"> {
     const { selfId } = this.#options;
     const peerCount = this.#peers().length;
@@ -156,7 +166,7 @@ export class CorruptionCheck {
 
   async #raiseAlarm(memberID: NodeId, { revision, hash }: HashKvResult): Promise<void> {
     const { leadership, logger, propose } = this.#options;
-    // The answers were compared with the data of a leader; who leads now will ask for itself.
+    // The responses were compared with this member's data as the leader. A new leader runs its own check.
     if (!leadership.isConfirmedLeader) return;
     logger.error(
       "data differs between members; raising the CORRUPT alarm, which blocks key requests. Replace the corrupt " +
@@ -179,7 +189,10 @@ export class CorruptionCheck {
     return replica.machine.membership.members.filter((member) => member.id !== selfId);
   }
 
-  /** The answers that came: a peer that is down, behind or has compacted further has nothing to compare. */
+  /**
+   * Requests the peers' hashes, and returns the responses that arrived. A peer that is down, is behind or has compacted
+   * further has no hash to compare.
+   */
   async #fetchPeerHashes(
     revision: number,
   ): Promise<readonly { readonly member: Member; readonly response: PeerHashKv }[]> {
@@ -206,7 +219,7 @@ function differs(local: HashKvResult, other: PeerHashKv): boolean {
   return isComparable(local, other) && other.hash !== local.hash;
 }
 
-/** Only hashes over the same range say something. */
+/** Checks whether two hashes cover the same range of revisions. Only then can they be compared. */
 function isComparable(local: HashKvResult, other: PeerHashKv): boolean {
   return other.compactRevision === local.compactRevision && other.hashRevision === local.revision;
 }

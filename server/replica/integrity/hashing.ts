@@ -13,7 +13,7 @@ import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** Bytes hashed in one turn of the event loop. */
+/** The bytes hashed in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;
 
 export interface HashingOptions {
@@ -41,8 +41,10 @@ export class Hashing {
   }
 
   /**
-   * HashKV at a revision (0: now). Faults: compacted, future-revision. At a revision to which a compaction has just begun it
-   * waits for the hash that every member keeps of it: one that answers a little earlier would say something else.
+   * Computes HashKV at a revision, where 0 means the current one. Faults: compacted, future-revision.
+   *
+   * If a compaction to this revision has just begun, it waits for the hash that every member stores for that
+   * compaction. A member that responded slightly earlier would return a different hash.
    */
   async hashKv(revision: Revision, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult> {
     const { replica, pins } = this.#options;
@@ -61,7 +63,10 @@ export class Hashing {
     return this.hashKv(revision, context);
   }
 
-  /** A compaction has been hashed, or never will be: whoever waits looks again. */
+  /**
+   * Wakes the waiting `hashKv` calls, so that they check again. Call it when a compaction has been hashed, or never
+   * will be.
+   */
   onCompactionHashed(): void {
     for (const wake of this.#waiting.splice(0)) wake();
   }
@@ -78,7 +83,10 @@ export class Hashing {
     });
   }
 
-  /** HashKV at a point whose rows the caller holds back from deletion. Undefined: a snapshot has replaced them. Fault: compacted. */
+  /**
+   * Computes HashKV at a point. The caller must prevent its rows from being deleted. Returns undefined if a snapshot
+   * has replaced them. Fault: compacted.
+   */
   async hashAt(point: HashPoint, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
@@ -96,7 +104,7 @@ export class Hashing {
     });
   }
 
-  /** The hash over all buckets. */
+  /** Computes the hash of all buckets. */
   hash(context: RequestContext = INTERNAL_CONTEXT): Promise<number> {
     return this.#stats.timed(this.#stats.hash.wholeSeconds, () => retryAbortedScan(() => this.#hash(context)));
   }

@@ -5,14 +5,14 @@ import type { Log } from "../../ports/log.ts";
 import { pause } from "../../ports/pause.ts";
 import type { Leadership } from "../leadership.ts";
 
-/** How often it is looked whether a leader elsewhere has handed over. */
+/** How often a follower checks whether the leader has transferred leadership. */
 const POLL_MS = 20;
 
-/** What matters here of a member. */
+/** The properties of a member that matter for a leadership transfer. */
 export interface Candidate {
   readonly id: NodeId;
   readonly isLearner: boolean;
-  /** Left out of the joint configuration under way. */
+  /** Whether the joint configuration in progress removes this member. */
   readonly isLeaving?: boolean | undefined;
 }
 
@@ -22,14 +22,14 @@ export interface LeaderTransferOptions {
   readonly members: () => readonly Candidate[];
   readonly leadership: Leadership;
   readonly clock: Clock;
-  /** After so long raft has given a transfer up. */
+  /** Raft aborts a transfer after this time. */
   readonly electionTimeoutMs: number;
 }
 
 /** Transfers Raft leadership to another voter: on request, before the leader is removed, and before a shutdown. */
 export class LeaderTransfer {
   readonly #options: LeaderTransferOptions;
-  /** Resolves when the last transfer has ended. */
+  /** Resolves when the most recent transfer has finished. */
   #lastTransfer: Promise<void> = Promise.resolve();
 
   constructor(options: LeaderTransferOptions) {
@@ -37,8 +37,8 @@ export class LeaderTransfer {
   }
 
   /**
-   * Resolves when the target leads. Faults: not-leader, bad-leader-transferee, timeout-leader-transfer; leader-changed if
-   * somebody else leads now.
+   * Transfers leadership to the target, and resolves once the target is the leader. Faults: not-leader,
+   * bad-leader-transferee, timeout-leader-transfer, and leader-changed if a different member was elected.
    */
   async transferTo(target: NodeId, timeoutMs: number): Promise<void> {
     const { selfId, leadership } = this.#options;
@@ -49,7 +49,10 @@ export class LeaderTransfer {
     if ((await this.#transfer(target, timeoutMs)) !== target) throw new DomainError("leader-changed");
   }
 
-  /** If this voter leads: to another one, preferably this member. From any member; resolves also if that failed. */
+  /**
+   * If the given voter is the leader, moves leadership to another voter, preferably this member. Works on any member,
+   * and resolves even if the transfer fails.
+   */
   async transferFrom(id: NodeId, timeoutMs: number): Promise<void> {
     const { selfId, log, leadership, clock } = this.#options;
     if (leadership.leader !== id) return;
@@ -59,13 +62,16 @@ export class LeaderTransfer {
     }
     const self = this.#member(selfId);
     if (!self || self.isLearner) return;
-    // A follower's wish goes to the leader.
+    // Raft forwards a follower's transfer request to the leader.
     log.transferLeader(selfId);
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     while (leadership.leader === id && clock.monotonicMs() < deadlineMs) await pause(clock, POLL_MS);
   }
 
-  /** Before a shutdown: to the voter that has been connected longest. False if there is nobody. */
+  /**
+   * Transfers leadership to the voter that has been connected longest, for example before a shutdown. Returns false if
+   * there is no such voter.
+   */
   async transferAway(timeoutMs: number): Promise<boolean> {
     const { selfId, members, leadership, log } = this.#options;
     if (!leadership.isLeader) return false;
@@ -80,7 +86,10 @@ export class LeaderTransfer {
     return (await this.#transfer(longestConnected.id, timeoutMs)) !== selfId;
   }
 
-  /** Resolves with the next leader, whoever it is. One at a time: two candidates would split the votes. */
+  /**
+   * Starts a transfer and resolves with the next leader, which may not be the target. Transfers run one at a time,
+   * because two candidates would split the votes.
+   */
   async #transfer(target: NodeId, timeoutMs: number): Promise<NodeId> {
     const { log, leadership, clock, electionTimeoutMs } = this.#options;
     const previousTransfer = this.#lastTransfer;

@@ -21,12 +21,15 @@ import type { Replica } from "../../data-dir/replica.ts";
 
 /** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;
-/** After a standstill, how often it is looked whether the voters have been heard again, and how long they have for it. */
+/**
+ * After a process pause, how often this member checks whether it has received messages from the voters again, and how
+ * long it waits for them.
+ */
 const CONTACT_POLL_MS = 10;
 const MAX_CONTACT_WAIT_MS = 2000;
-/** A learner may vote when it has this share of the leader's log (etcd's readyPercentThreshold). */
+/** A learner may be promoted once it has this share of the leader's log (etcd's readyPercentThreshold). */
 const READY_SHARE = 0.9;
-/** How often raft is asked again to take a change that it dropped. */
+/** How often a change that Raft dropped is proposed again. */
 const RETRY_MS = 100;
 
 export interface MemberChangesOptions {
@@ -39,8 +42,8 @@ export interface MemberChangesOptions {
   readonly strictReconfigCheck: boolean;
   readonly requestTimeoutMs: number;
   /**
-   * Leadership goes to another voter before its holder is removed: no gap in writes, and a joint configuration that the
-   * holder is not part of does not depend on its log. Resolves also if it could not be moved.
+   * Transfers leadership to another voter before the leader is removed. This avoids a gap in writes, and a joint
+   * configuration that excludes the old leader then does not depend on its log. Resolves even if the transfer fails.
    */
   readonly moveLeaderFrom: (id: NodeId) => Promise<void>;
   /**
@@ -50,15 +53,15 @@ export interface MemberChangesOptions {
   readonly canUseJoint: (mustAnswer?: boolean) => Promise<boolean>;
 }
 
-/** A change of members that somebody asks for. */
+/** A requested membership change. */
 interface ChangeRequest {
-  /** Several only in a joint change. */
+  /** Only a joint change has more than one. */
   readonly changes: readonly ConfChangeSingle[];
   readonly context?: Uint8Array;
   readonly requestContext: RequestContext;
-  /** Rejects if the present members must not change so. Others may have changed them since it was asked last. */
+  /** Rejects if the change is not allowed for the current membership, which may have changed since the last check. */
   readonly check: () => Promise<void>;
-  /** Done once it is this wish's turn. */
+  /** Runs when this request reaches the front of the queue. */
   readonly prepare?: () => Promise<void>;
 }
 
@@ -74,7 +77,7 @@ interface Waiter {
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
   readonly #waiters = new Map<bigint, Waiter>();
-  /** Answered when the joint configuration that they entered has been left. */
+  /** The IDs of the changes that complete when the joint configuration that they entered has been left. */
   readonly #awaitingJointExit = new Set<bigint>();
   #lastChange: Promise<void> = Promise.resolve();
   readonly #selfRemoved = Promise.withResolvers<void>();
@@ -124,8 +127,8 @@ export class MemberChanges {
   }
 
   /**
-   * A peer says that this member is no part of the cluster any more. The others do not send it the end of its own removal,
-   * and whoever asked for that has an answer.
+   * Completes a pending request to remove this member. Called when a peer reports the removal, because the other
+   * members do not send this member the final entry of its own removal.
    */
   onSelfRemoved(): void {
     this.#selfRemoved.resolve();
@@ -150,7 +153,7 @@ export class MemberChanges {
     });
   }
 
-  /** Gives a learner its vote; on the leader only, because only it knows how far the learner is. */
+  /** Promotes a learner to a voter. Works only on the leader, because only the leader knows the learner's progress. */
   async promote(id: NodeId, context: RequestContext): Promise<void> {
     await this.#change({
       requestContext: context,
@@ -163,12 +166,12 @@ export class MemberChanges {
     });
   }
 
-  /** One joint change: the learner votes, the member that it replaces is gone. On the leader only. */
+  /** Promotes the learner and removes the member that it replaces, in one joint change. Works only on the leader. */
   async swap(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
     await this.#checkPromotable(successor);
     if (!(await this.#options.canUseJoint())) throw new DomainError("not-capable");
     if (replaced === this.#options.selfId && this.#voters().length > 1) {
-      // Only the leader knows how far the successor is: the next one is to be asked.
+      // Only the leader knows the successor's progress, so the client must retry on the next leader.
       await this.#options.moveLeaderFrom(replaced);
       throw new DomainError("leader-changed");
     }
@@ -183,7 +186,7 @@ export class MemberChanges {
     });
   }
 
-  /** To be called for every configuration change that was applied, after raft knows of it. */
+  /** Call it for every applied configuration change, after Raft has been notified of the change. */
   onApplied(outcome: ConfOutcome, change: ConfChange | ConfChangeV2, isJointNow: boolean): void {
     const id = changeId(change);
     if (id !== undefined && outcome.fault !== undefined) this.#reject(id, outcome.fault);
@@ -199,7 +202,7 @@ export class MemberChanges {
     this.#waiters.delete(id);
   }
 
-  /** Whoever has waited too long is not there any more. */
+  /** Resolves the waiter of a change. A waiter that timed out has already been removed. */
   #resolve(id: bigint, outcome: ConfOutcome): void {
     this.#waiters.get(id)?.resolve(outcome);
     this.#waiters.delete(id);
@@ -211,8 +214,9 @@ export class MemberChanges {
   }
 
   /**
-   * One at a time: raft turns a second change into nothing while one is under way. Who may not have it is told before it waits, and
-   * it is judged by the members that there are in its turn.
+   * Runs changes one at a time, because Raft turns a second change into a no-op while one is in progress. A change is
+   * checked before it is queued, so that an invalid one fails immediately. It is checked again against the membership
+   * at the time that it runs.
    */
   async #change(request: ChangeRequest): Promise<void> {
     await request.check();
@@ -224,14 +228,17 @@ export class MemberChanges {
     await result;
   }
 
-  /** Overtaken: another member's change came first, and this one had no effect. */
+  /**
+   * Proposes a change and waits until it is applied. Returns "superseded" if another member's change was applied first,
+   * so that this one had no effect.
+   */
   async #propose(request: ChangeRequest): Promise<"done" | "superseded"> {
     const { clock, log, nextId, requestTimeoutMs } = this.#options;
     const id = nextId();
     const done = new Promise<ConfOutcome>((resolve, reject) => {
       this.#waiters.set(id, { resolve, reject });
     });
-    // It may be rejected before anybody waits for it.
+    // The promise may be rejected before it is awaited.
     done.catch(() => undefined);
     const timer = clock.after(requestTimeoutMs, () => {
       this.#reject(id, "timeout");
@@ -250,16 +257,20 @@ export class MemberChanges {
     }
   }
 
-  /** Asks raft until it takes the change, or until nobody waits for it any more: then it is never begun. */
+  /**
+   * Proposes the change until Raft accepts it. Stops once the request is canceled or times out, in which case the
+   * change never starts.
+   */
   async #submit(id: bigint, request: ChangeRequest, deadlineMs: number): Promise<void> {
     const { log, clock } = this.#options;
     for (;;) {
       if (request.requestContext.isCancelled) this.#reject(id, "canceled");
-      // The timer that says so may be late after a pause of the process.
+      // The timeout's timer may fire late after a process pause.
       if (clock.monotonicMs() >= deadlineMs) this.#reject(id, "timeout");
       if (!this.#waiters.has(id)) return;
       if (!this.#isJoint()) {
-        // To find out which form it has takes as long as a member that does not answer; what was judged before that is out of date.
+        // Choosing the type of change can take as long as the timeout for an unresponsive member, so the earlier check
+        // is out of date.
         const change = await this.#buildConfChange(id, request);
         await request.check();
         if ((await log.proposeConfChange(change)) === "accepted") return;
@@ -269,8 +280,11 @@ export class MemberChanges {
   }
 
   /**
-   * Learners come and go by a simple change; whatever touches voters goes through a joint phase if all members can. The exception is a
-   * new voter without which that phase might not be left, as the second of two or beside a silent member: it may be an etcd.
+   * Builds the configuration change. Learners are added and removed with a simple change. A change of voters uses joint
+   * consensus if all members support it.
+   *
+   * The exception is a new voter that may be needed to leave the joint configuration, such as the second of two, or one
+   * added while a member is unresponsive. It uses a simple change, because the new member may be an etcd.
    */
   async #buildConfChange(id: bigint, { changes, context }: ChangeRequest): Promise<ConfChange | ConfChangeV2> {
     const first = must(changes[0]);
@@ -289,14 +303,15 @@ export class MemberChanges {
     return { ...first, id, context };
   }
 
-  /** Raft takes no change while a joint configuration is to be left. */
+  /** Checks whether the configuration is joint. Raft accepts no further change until it has been left. */
   #isJoint(): boolean {
     return this.#options.replica.confState.votersOutgoing.length > 0;
   }
 
   /**
-   * Whether the voters that have started are a quorum, with so many added. If not, a joint configuration cannot be left before others
-   * start: etcd answers then and waits for them, and so do we.
+   * Checks whether the voters that have started form a quorum once `added` voters are added. If not, a joint
+   * configuration cannot be left until more members start. etcd responds in that state and then waits for them, and
+   * Kvorum does the same.
    */
   #areEnoughStarted(added: number): boolean {
     const voters = this.#voters();
@@ -307,42 +322,52 @@ export class MemberChanges {
     return this.#options.replica.machine.membership.members.filter((member) => !member.isLearner);
   }
 
-  /** One voter more needs a quorum of started ones (etcd's IsReadyToAddVotingMember). */
+  /** Checks that the started voters still form a quorum with one more voter (etcd's IsReadyToAddVotingMember). */
   #checkStarted(): void {
     const voters = this.#voters();
     const started = voters.filter((member) => member.name !== "").length;
-    // One member may grow to two, or nothing ever could.
+    // A single member may grow to two. Otherwise a one-member cluster could never grow.
     if (started === 1 && voters.length === 1) return;
     if (started < quorumSize(voters.length + 1)) throw new DomainError("not-enough-started");
   }
 
-  /** A new member counts as down until it is connected; the others must be a quorum even so. */
+  /**
+   * Checks that the healthy voters still form a quorum with one more voter. A new member counts as down until it
+   * connects.
+   */
   #checkHealthy(progress: ClusterProgress): void {
     const voters = this.#voters();
     if (voters.length > 1 && this.#countHealthyVoters(progress) < quorumSize(voters.length + 1))
       throw new DomainError("unhealthy");
   }
 
-  /** A successor is wanted most when its predecessor is dead, and a learner needs no vote: a quorum as it is will do. */
+  /**
+   * Checks that the healthy voters form a quorum of the current voters. That is enough for a replacement, which is
+   * needed most when the replaced member is down, and which starts as a learner without a vote.
+   */
   #checkQuorum(progress: ClusterProgress): void {
     const voters = this.#voters();
     if (voters.length > 1 && this.#countHealthyVoters(progress) < quorumSize(voters.length))
       throw new DomainError("unhealthy");
   }
 
-  /** etcd's mayRemoveMember. */
+  /** Checks that removing a voter keeps a quorum (etcd's mayRemoveMember). */
   #checkRemoval(member: Member, progress: ClusterProgress): void {
     const { selfId } = this.#options;
     const voters = this.#voters();
     const others = voters.filter((voter) => voter.id !== member.id);
     const started = others.filter((voter) => voter.name !== "");
     if (started.length < quorumSize(others.length)) throw new DomainError("not-enough-started");
-    // One that is down is no part of the active quorum: it may always go.
+    // A member that is down is not part of the active quorum, so it may always be removed.
     if (member.id !== selfId && progress.members.get(member.id)?.activeSinceMs === undefined) return;
     if (this.#countHealthyVoters(progress) - 1 < quorumSize(voters.length - 1)) throw new DomainError("unhealthy");
   }
 
-  /** Since when a voter is connected says nothing right after a standstill: its end may wait in our sockets. */
+  /**
+   * Returns the members' progress once every connected voter has sent a message, or after a timeout. Right after a
+   * process pause, a voter may only appear connected, because its disconnect may still be unread in this member's
+   * sockets.
+   */
   async #waitForVoterContact(): Promise<ClusterProgress> {
     const { clock, log } = this.#options;
     const deadlineMs = clock.monotonicMs() + MAX_CONTACT_WAIT_MS;
@@ -389,8 +414,8 @@ const decoder = new TextDecoder();
 const CHANGE_ID = /"changeId":(\d+)/;
 
 /**
- * A ConfChangeV2 has no id field as V1 has, so the proposer's id travels in the context; and the voters that the change was judged
- * by, for another member may have changed them meanwhile.
+ * Adds the proposer's request ID to the context, because ConfChangeV2 has no ID field as V1 has. Also adds the voters
+ * against which the change was checked, because another member may change them before it is applied.
  */
 function withChangeId(id: bigint, context: Uint8Array | undefined, voterIds: readonly NodeId[]): Uint8Array {
   const text = context === undefined ? "{}" : decoder.decode(context);

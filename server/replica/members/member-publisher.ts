@@ -6,7 +6,10 @@ import type { Command } from "../command.ts";
 import type { Leadership } from "../leadership.ts";
 
 const POLL_MS = 100;
-/** For how many looks with a leader a proposal is waited for before another one follows it; twice as many each time. */
+/**
+ * How many polls with a known leader to wait for a proposal before sending another one. The number doubles with each
+ * retry.
+ */
 const INITIAL_RETRY_POLLS = 5;
 
 export interface MemberPublisherOptions {
@@ -18,7 +21,10 @@ export interface MemberPublisherOptions {
   readonly logger: Logger;
   readonly leadership: Pick<Leadership, "leader">;
   readonly propose: (command: Command) => Promise<unknown>;
-  /** What the replicated state says of this member; undefined: nothing yet. Its founders may have given it another name. */
+  /**
+   * Returns this member's attributes in the replicated state, or undefined if there are none yet. The initial members
+   * may have given it a different name.
+   */
   readonly attributes: () => Pick<Member, "name" | "clientUrls"> | undefined;
 }
 
@@ -26,7 +32,10 @@ export interface MemberPublisherOptions {
 export class MemberPublisher {
   readonly #options: MemberPublisherOptions;
   readonly #published = Promise.withResolvers<undefined>();
-  /** A member that starts again is named by its own data: that says nothing of the cluster. */
+  /**
+   * Whether the attributes already matched at startup. A restarted member finds them in its own data, which proves
+   * nothing about the cluster.
+   */
   readonly #matchedAtStart: boolean;
   #pendingProposals = 0;
   #pollsWithLeader = 0;
@@ -40,7 +49,7 @@ export class MemberPublisher {
     this.#poll();
   }
 
-  /** Resolves once the cluster knows. */
+  /** Resolves once the attributes have been published. */
   get published(): Promise<undefined> {
     return this.#published.promise;
   }
@@ -50,8 +59,9 @@ export class MemberPublisher {
   }
 
   /**
-   * A proposal may be lost with its leader, or come back within the database that the leader sends. Nobody tells of either before it
-   * times out, and the member serves nobody meanwhile. It does no harm to be applied twice.
+   * Checks whether the attributes have been applied, and proposes them again if necessary. A proposal may be lost with
+   * its leader, or its effect may arrive in a snapshot from the leader. Neither is reported before the proposal times
+   * out, and the member serves no clients meanwhile. Applying the proposal twice is harmless.
    */
   #poll(): void {
     if (this.#isStopped || this.#isApplied) return;

@@ -10,7 +10,7 @@ import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
-/** How often the leader is looked for again. */
+/** The delay between attempts to reach the leader. */
 const RETRY_MS = 100;
 
 export interface MemberServiceOptions {
@@ -23,7 +23,7 @@ export interface MemberServiceOptions {
   readonly stats?: NodeStats | undefined;
 }
 
-/** What a replacement has come to. */
+/** The progress of a member replacement. */
 export interface Replacement {
   readonly phase: "learner" | "replaced";
   readonly successor: Member;
@@ -42,7 +42,7 @@ export class MemberService {
     this.#stats = options.stats ?? new NodeStats();
   }
 
-  /** By ascending id, as applied here. */
+  /** Returns the members as applied on this member, in ascending order of ID. */
   list(): readonly Member[] {
     return this.#options.replica.machine.membership.members;
   }
@@ -59,7 +59,7 @@ export class MemberService {
     return this.#options.changes.update(id, peerUrls, context);
   }
 
-  /** Gives a learner its vote. Any member may be asked: it asks the leader. */
+  /** Promotes a learner to a voter. Works on any member, because a follower forwards the request to the leader. */
   async promote(id: NodeId, context: RequestContext): Promise<void> {
     const { leadership, replica, calls, clock, requestTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
@@ -74,7 +74,7 @@ export class MemberService {
           await calls.promote(leader.peerUrls, id, timeoutMs);
           return;
         } catch (error) {
-          // The leader's verdict is final; that it could not be reached is not.
+          // A rejection by the leader is final. A failure to reach the leader is retried.
           if (error instanceof DomainError && error.fault !== "not-leader" && error.fault !== "timeout") throw error;
         }
       }
@@ -95,8 +95,9 @@ export class MemberService {
   }
 
   /**
-   * Puts a new member in the place of a voter, in two calls on the leader: the first adds a learner that may share the
-   * voter's peer URLs, one after it has caught up swaps the two in one joint change. Safe to repeat.
+   * Replaces a voter with a new member, in two calls on the leader. The first call adds a learner, which may share the
+   * voter's peer URLs. A call after the learner has caught up swaps the two in one joint change. Calls are safe to
+   * repeat.
    */
   async replace(replaced: NodeId, peerUrls: readonly string[], context: RequestContext): Promise<Replacement> {
     const { leadership, replica, changes } = this.#options;

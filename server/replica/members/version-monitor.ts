@@ -9,12 +9,12 @@ import type { Leadership } from "../leadership.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
-/** How often the leader asks for everybody's version (etcd's monitorVersionInterval). */
+/** How often the members' versions are polled (etcd's monitorVersionInterval). */
 const MONITOR_MS = 4000;
 const PEER_TIMEOUT_MS = 1000;
-/** So much of the log is looked through at a time. */
+/** The bytes of the log that are scanned at a time. */
 const PAGE_BYTES = 1024 * 1024;
-/** What a cluster starts with while some of its members cannot be asked. */
+/** The initial cluster version while some members are unreachable. */
 const LOWEST_VERSION = "3.0.0";
 
 export interface VersionMonitorOptions {
@@ -36,9 +36,9 @@ export class VersionMonitor {
   readonly #options: VersionMonitorOptions;
   readonly #timer: Timer;
   #isPolling = false;
-  /** This member has come to office while it asked as a follower does. */
+  /** Whether this member was confirmed as leader during a poll, so that it must still decide the cluster version. */
   #isDecisionPending = false;
-  /** The last answer of each member, and when it came. */
+  /** Whether each member is a Kvorum member, according to its last response. */
   readonly #kvorumMembers = new Map<NodeId, boolean>();
 
   constructor(options: VersionMonitorOptions) {
@@ -60,13 +60,16 @@ export class VersionMonitor {
     this.#isDecisionPending = false;
   }
 
-  /** The cluster has confirmed that this member leads. */
+  /** Call it when the cluster has confirmed this member as the leader. */
   onLeadershipConfirmed(): void {
     this.#isDecisionPending = this.#isPolling;
     this.check();
   }
 
-  /** Followers ask too: one of them may lead next and must know then what the others are, dead ones included. */
+  /**
+   * Updates the storage version and polls the members' versions. Followers poll too, because the next leader must know
+   * which of the others are Kvorum members, including those that are down by then.
+   */
   check(): void {
     this.updateStorage().catch(this.#logFailure);
     if (this.#isPolling) return;
@@ -80,8 +83,9 @@ export class VersionMonitor {
   }
 
   /**
-   * Brings the version of this member's store after the cluster's, which may have changed, or the store from outside. Every
-   * member does it for itself; also to be called when the cluster's version has changed.
+   * Updates this member's storage version to match the cluster version. They can differ because the cluster version has
+   * changed, or because the store was changed externally. Every member does this for itself. Also call it when the
+   * cluster version changes.
    */
   async updateStorage(): Promise<void> {
     const { replica, logger } = this.#options;
@@ -89,7 +93,7 @@ export class VersionMonitor {
     const needed = replica.machine.storageVersion.isDowngradeTo(targetClusterVersion)
       ? await this.#newestInLog()
       : undefined;
-    // Both may be others by now.
+    // Read the state again, because it may have changed while the log was scanned.
     const { membership, storageVersion } = replica.machine;
     const { clusterVersion, downgrade } = membership;
     const step = storageVersion.updateToClusterVersion(clusterVersion, () => needed);
@@ -109,7 +113,7 @@ export class VersionMonitor {
     });
   }
 
-  /** The newest release that the log needs from the last snapshot on. */
+  /** Returns the newest release that the log requires since the last snapshot. */
   async #newestInLog(): Promise<MinorVersion | undefined> {
     let newest: MinorVersion | undefined;
     let lastIndex = 0;
@@ -122,8 +126,8 @@ export class VersionMonitor {
   }
 
   /**
-   * Whether every member accepts ConfChangeV2, which only Kvorum members do. An unreachable member counts by its last
-   * response. With `mustAnswer`, every member that has started must respond now.
+   * Checks whether every member accepts ConfChangeV2, which only Kvorum members do. An unreachable member counts by its
+   * last response. With `mustRespond`, every member that has started must respond now.
    */
   async allAreKvorum(mustRespond = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
@@ -131,7 +135,7 @@ export class VersionMonitor {
     const responses = await this.#fetchVersions(peers);
     if (mustRespond && peers.some(({ name }, index) => name !== "" && !responses[index])) return false;
     return replica.machine.membership.members.every(
-      // One that has not started applies no entries yet; one that has and was never heard of may be etcd's.
+      // A member that has not started applies no entries yet. One that has started but never responded may be an etcd.
       (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
     );
   }
@@ -148,7 +152,7 @@ export class VersionMonitor {
     }
   }
 
-  /** To the version that a downgrade wants; once every member has it, the job is done. */
+  /** Lowers the cluster version to the downgrade target. Ends the downgrade once every member runs that version. */
   async #advanceDowngrade(target: string, current: string, highest: string | undefined): Promise<void> {
     const { propose } = this.#options;
     if (highest === undefined) return;
@@ -156,7 +160,10 @@ export class VersionMonitor {
     else if (compareVersions(highest, target) === 0) await propose({ downgradeInfoSet: { enabled: false } });
   }
 
-  /** Major and minor of each member, the oldest first; none if one did not answer. */
+  /**
+   * Returns the major and minor version of each member, oldest first. Returns an empty list if any member did not
+   * respond.
+   */
   async #versions(): Promise<readonly string[]> {
     const versions = [formatStoredVersion(this.#options.replica.machine.compatibility.release)];
     for (const response of await this.#fetchVersions()) {
@@ -187,7 +194,7 @@ export class VersionMonitor {
   }
 }
 
-/** Negative, zero or positive, by major and minor. */
+/** Compares two versions by major and minor. Returns a negative number, zero or a positive number. */
 function compareVersions(a: string, b: string): number {
   const [aMajor = 0, aMinor = 0] = a.split(".").map(Number);
   const [bMajor = 0, bMinor = 0] = b.split(".").map(Number);

@@ -3,24 +3,27 @@ import type { AppliedIndex } from "../applied-index.ts";
 import type { Log } from "../../ports/log.ts";
 import type { ConfState, Entry } from "../../proto/raft-message.ts";
 
-/** A start reads the log since the last snapshot, and keeps it in memory. */
+/**
+ * The limit on the size of the log since the last snapshot. A restart reads that part of the log and keeps it in
+ * memory.
+ */
 const MAX_BYTES_SINCE_SNAPSHOT = 32 * 1024 * 1024;
 
 export interface LocalSnapshotterOptions {
   readonly applied: AppliedIndex;
-  /** Brings what is applied into the store; says how far that is. */
+  /** Flushes the applied entries to the store, and resolves with the position that the store has reached. */
   readonly flush: () => Promise<{ readonly index: Index; readonly confState: ConfState | undefined }>;
   readonly log: () => Pick<Log, "compact">;
-  /** Where the log begins. */
+  /** The index at which the log begins. */
   readonly snapshotIndex: Index;
-  /** Applied entries between two snapshots, and their bytes. */
+  /** The number of applied entries between two snapshots, and the limit on their bytes. */
   readonly snapshotCount: number;
   readonly logBytes: number;
   readonly onFailure: (error: unknown) => void;
 }
 
 /**
- * Triggers compaction of the Raft log. After a set number of applied entries or bytes, it flushes the store and tells
+ * Triggers compaction of the Raft log. After a set number of applied entries or bytes, it flushes the store and passes
  * the log the index up to which entries may be dropped.
  */
 export class LocalSnapshotter {
@@ -35,13 +38,13 @@ export class LocalSnapshotter {
     this.#lastIndex = options.snapshotIndex;
   }
 
-  /** These are about to be applied. */
+  /** Counts the bytes of entries that are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
     for (const { data } of entries) this.#bytesSinceSnapshot += data?.length ?? 0;
     if (this.#bytesSinceSnapshot >= Math.min(this.#options.logBytes, MAX_BYTES_SINCE_SNAPSHOT)) this.force();
   }
 
-  /** To be called after applying. */
+  /** Takes a snapshot if one is due. Call it after applying entries. */
   onApplied(): void {
     const { applied, snapshotCount, onFailure } = this.#options;
     const newEntries = applied.value - this.#lastIndex;
@@ -59,12 +62,12 @@ export class LocalSnapshotter {
     );
   }
 
-  /** The next time is after this batch, however few entries there are. */
+  /** Forces a snapshot after the current batch, regardless of the number of entries. */
   force(): void {
     this.#isForced = true;
   }
 
-  /** A snapshot of the leader's was installed: the log begins there. */
+  /** Records that the leader's snapshot was installed, so that the log begins at `index`. */
   onInstalled(index: Index): void {
     this.#lastIndex = index;
   }

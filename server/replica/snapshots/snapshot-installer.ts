@@ -28,12 +28,12 @@ export interface SnapshotInstallerOptions {
   readonly disk: Disk;
   readonly folder: DataFolder;
   readonly openStore: (folder: string) => Promise<Store>;
-  /** The log that the fresh store will belong to. */
+  /** Identifies the log that the new store will belong to. */
   readonly mark: LogIdentity;
   readonly machine: StateMachineOptions;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
-  /** Held by whoever reads the store. */
+  /** The pins that readers of the store hold. */
   readonly readers: readonly Pins[];
   readonly onFailure: (error: unknown) => void;
   readonly stats?: NodeStats | undefined;
@@ -46,7 +46,7 @@ export interface SnapshotInstallerOptions {
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
   readonly #stats: NodeStats;
-  /** Stores that raft has taken and that are not in place yet, by their index. */
+  /** The folders of the stores whose snapshots Raft has accepted and that are not installed yet, by snapshot index. */
   readonly #accepted = new Map<Index, string>();
   #nextFileNumber = 0;
 
@@ -56,8 +56,9 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Takes in the database of a snapshot message. The store is complete and synced when it resolves; the caller gives
-   * it to `take` or to `discard`. Names are never used twice: a sender that was given up may still be sending.
+   * Receives the body of a snapshot message and imports it into a new store. Resolves with the store's folder once the
+   * store is complete and synced. The caller must pass the folder to `accept` or `discard`. File names are never
+   * reused, because an abandoned sender may still be sending.
    */
   async receive(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<string> {
     const { disk, folder, logger } = this.#options;
@@ -85,17 +86,20 @@ export class SnapshotInstaller {
     }
   }
 
-  /** Raft will have it installed. */
+  /** Keeps a received store whose snapshot Raft has accepted, until it is installed. */
   accept(index: Index, newFolder: string): void {
     this.#accepted.set(index, newFolder);
   }
 
-  /** Raft did not want the snapshot after all. */
+  /** Deletes a received store whose snapshot Raft did not accept. */
   async discard(newFolder: string): Promise<void> {
     await this.#options.disk.remove(newFolder);
   }
 
-  /** Raft may have taken a snapshot only as a proof that entries are committed: then nobody installs it. */
+  /**
+   * Deletes the accepted stores at or below the applied index. Raft may accept a snapshot only as proof that entries
+   * are committed, and then never installs it.
+   */
   async discardObsolete(applied: Index): Promise<void> {
     for (const [index, newFolder] of this.#accepted) {
       if (index > applied) continue;
@@ -105,8 +109,8 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Puts the received store in the place of the present one. Nothing is being applied meanwhile. A crash before the
-   * rename leaves the old store, a crash after it the new one (`recover` then tells the WAL).
+   * Replaces the current store with the received one. No entries may be applied meanwhile. A crash before the rename
+   * leaves the old store. A crash after it leaves the new one, and `recover` then updates the WAL.
    */
   async install(snapshot: Snapshot, replica: Replica): Promise<void> {
     const { disk, folder, machine: options, openStore, workQueue, logger, onFailure } = this.#options;
@@ -136,7 +140,7 @@ export class SnapshotInstaller {
     logger.info("applied snapshot", { "snapshot-index": index, "current-revision": machine.mvcc.currentRevision });
   }
 
-  /** Reads that began before may still be going on in the old store. */
+  /** Closes and deletes the old store, once the reads that are still using it have finished. */
   async #retire(store: Store, path: string): Promise<void> {
     const { disk, readers } = this.#options;
     await Promise.all(readers.map((pins) => pins.waitForExistingPins()));
@@ -144,7 +148,7 @@ export class SnapshotInstaller {
     await disk.remove(path);
   }
 
-  /** Counts and logs the progress of one phase. */
+  /** Returns a function that counts and logs the progress of one phase. */
   #trackProgress(message: string): (bytes: number) => void {
     const log = progressLog(this.#options.logger, message);
     return (bytes) => {
@@ -173,7 +177,8 @@ export class SnapshotInstaller {
           if (bucket === "meta" && equalBytes(key, META.consistentIndex)) index = Math.max(index, readUint64(value));
           return true;
         },
-        // The message says where in the log this state belongs at least; etcd's database may be a little further.
+        // The message gives a lower bound for the log position of this state. A snapshot from etcd may be slightly
+        // ahead of it.
         finish: () => positionRows({ ...metadata, index }),
         sync: (write) => this.#stats.timed(this.#stats.disk.receivedSyncSeconds, write),
       });
@@ -185,7 +190,10 @@ export class SnapshotInstaller {
   }
 }
 
-/** Not synced: what stays is the store that it becomes, and a crash before that leaves nothing of it. */
+/**
+ * Writes the snapshot to a temporary file. The file is not synced, because only the store that is built from it is
+ * kept, and a crash before that discards it.
+ */
 async function receiveFile(
   disk: Disk,
   path: string,

@@ -2,13 +2,15 @@ import type { ResponseConsumer } from "../../memory/response-consumer.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { FairQueue, type Origin } from "../../base/fair-queue.ts";
 
-/** Databases that clients read at a time. */
+/** The maximum number of snapshots that clients may download at a time. */
 export const MAX_CLIENT_SNAPSHOTS = 4;
-/** A host leaves one for other hosts, and a connection one for the others of its host. */
+/**
+ * A host must leave one slot for other hosts, and a connection must leave one for the other connections of its host.
+ */
 const MAX_PER_HOST = MAX_CLIENT_SNAPSHOTS - 1;
 const MAX_PER_CONNECTION = MAX_PER_HOST - 1;
 
-/** A client that wants a database. */
+/** A client that requests a snapshot. */
 export type SnapshotReader = Pick<ResponseConsumer, "host" | "connection" | "onFinished">;
 
 interface Slot extends Origin {
@@ -23,7 +25,10 @@ export class SnapshotSlots {
   readonly #active = new Set<Slot>();
   readonly #waiting = new FairQueue<Slot>();
 
-  /** Resolves with a function that gives the slot back. Fault: canceled, if the reader leaves while it waits. */
+  /**
+   * Waits for a slot, and resolves with a function that releases it. Fault: canceled, if the call finishes while it
+   * waits.
+   */
   acquire(reader: SnapshotReader): Promise<() => void> {
     return new Promise((resolve, reject) => {
       const release = (): void => {

@@ -18,13 +18,13 @@ import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** Rows read from the store in one turn of the event loop. */
+/** The bytes read from the store in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;
 
-/** The database as it was at a position. */
+/** A snapshot of the state at one log position. */
 export interface TakenSnapshot extends SnapshotBody {
   readonly position: AppliedPosition;
-  /** The members at that position, for a raft message. */
+  /** The encoded membership at that position, for the Raft message. */
   readonly data: Uint8Array;
 }
 
@@ -47,7 +47,7 @@ export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   readonly #stats: NodeStats;
   readonly #slots = new SnapshotSlots();
-  /** False once the store has held records that the key index does not know. */
+  /** False once the store has been found to hold records that are missing from the key index. */
   #trustsTotals = true;
 
   constructor(options: SnapshotSourceOptions) {
@@ -55,7 +55,7 @@ export class SnapshotSource {
     this.#stats = options.stats ?? new NodeStats();
   }
 
-  /** For a client, which waits for its turn. Fault: canceled, once it is not wanted any more. */
+  /** Takes a snapshot for a client, after waiting for a free slot. Fault: canceled, once `isWanted` returns false. */
   async takeForClient(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
     const releaseSlot = await this.#slots.acquire(reader);
     try {
@@ -67,12 +67,12 @@ export class SnapshotSource {
     }
   }
 
-  /** The whole state as of now. The caller releases it. */
+  /** Takes a snapshot of the whole current state. The caller must release it. */
   async take(isWanted = (): boolean => true): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
     const { replica, flusher, views, logger } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
-    // Opened before another flush can begin: the view is exactly what this one has written.
+    // The scan is opened before another flush can begin, so its view is exactly what this flush has written.
     const { position, totals, scan } = await flusher.flushAnd((written) => ({
       position: written,
       totals: flusher.flushedTotals,
@@ -109,7 +109,7 @@ export class SnapshotSource {
     try {
       for await (const chunk of databaseChunks(layout, BUCKETS, rows)) {
         yield chunk;
-        // The unused pages at the end need no read, so nothing else would end the iteration.
+        // The unused pages at the end need no read, so nothing else would yield to the event loop.
         await this.#options.workQueue.next();
       }
     } catch (error) {

@@ -17,10 +17,13 @@ import type { SnapshotSource } from "./snapshot-source.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { Watchers } from "../store/watchers.ts";
 
-/** How long a leader waits for the answer that its database has no room: less than after what it gives up by itself. */
+/**
+ * How long a follower waits before it reports that it has no free space for a snapshot. This is shorter than the
+ * leader's own timeout.
+ */
 const DISK_FULL_DELAY_MS = 10_000;
 
-/** The parts of a member that a snapshot passes, or that have to stand still for one. */
+/** The components that take part in a snapshot transfer, or that must pause for one. */
 export interface SnapshotComponents {
   readonly applied: AppliedIndex;
   readonly localSnapshotter: LocalSnapshotter;
@@ -38,9 +41,9 @@ export interface SnapshotTransferOptions {
   readonly clock: Clock;
   readonly log: Pick<Log, "addMember" | "removeMember">;
   readonly applyQueue: ApplyQueue;
-  /** The replicated state is another one. */
+  /** Called when a snapshot has replaced the replicated state. */
   readonly onInstalled: () => void;
-  /** A disk that fails: the process has to end. */
+  /** Called when the disk fails. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -80,7 +83,8 @@ export class SnapshotTransfer implements Pick<
     const { state, replica, clock, onFailure } = this.#options;
     await state.installer.discardObsolete(replica.machine.consistentIndex);
     return state.installer.receive(metadata, body, onProgress).catch(async (error: unknown) => {
-      // Without room for it this member stays behind, and catches up once there is some. Its leader sends again when it hears.
+      // Without free space, this member stays behind until space is available. The leader resends the snapshot when it
+      // receives the error.
       if (error instanceof DiskError && error.isFull) await pause(clock, DISK_FULL_DELAY_MS);
       else if (error instanceof DiskError) onFailure(error);
       throw error;
@@ -95,7 +99,7 @@ export class SnapshotTransfer implements Pick<
     return this.#options.state.installer.discard(store);
   }
 
-  /** Nothing is applied and nothing is flushed while the state is replaced. */
+  /** Installs a received snapshot. Nothing is applied or flushed while the state is replaced. */
   async installSnapshot(snapshot: Snapshot): Promise<void> {
     const { state, replica, applyQueue, onInstalled } = this.#options;
     const { flusher, installer, applied, localSnapshotter, watchers, compactor } = state;

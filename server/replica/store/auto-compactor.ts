@@ -6,13 +6,16 @@ import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
-/** Revision mode looks this often (etcd's revInterval). */
+/** The check interval in revision mode (etcd's revInterval). */
 const REVISION_CHECK_MS = 5 * 60 * 1000;
 /** Periodic mode compacts once per period, at least hourly, and takes ten samples in that time (etcd's retryDivisor). */
 const SAMPLES = 10;
 const HOUR_MS = 60 * 60 * 1000;
 
-/** `--auto-compaction-mode` and `--auto-compaction-retention`; retention in ms or in revisions. */
+/**
+ * The values of `--auto-compaction-mode` and `--auto-compaction-retention`. The retention is in milliseconds or in
+ * revisions.
+ */
 export type AutoCompaction =
   | { readonly mode: "periodic"; readonly retentionMs: number }
   | { readonly mode: "revision"; readonly retention: number };
@@ -33,7 +36,7 @@ export interface AutoCompactorOptions {
 export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
   readonly #timer: Timer;
-  /** Oldest first: what the revision was at earlier samples. */
+  /** The revisions at earlier sampling times, oldest first. */
   readonly #samples: Revision[] = [];
   #lastCompactedRevision: Revision = 0;
   #lastCompactionMs: number;
@@ -70,7 +73,7 @@ export class AutoCompactor {
 
   #compact(revision: Revision): void {
     const { propose, logger, leadership } = this.#options;
-    // A follower only remembers: it may lead the next time.
+    // A follower only records samples, because it may be the leader when the next compaction is due.
     if (!leadership.isConfirmedLeader || revision <= 1 || revision === this.#lastCompactedRevision) return;
     propose({ compaction: { revision: BigInt(revision) } }, undefined, leadership.context).then(
       () => {

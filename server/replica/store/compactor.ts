@@ -11,20 +11,29 @@ import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** What compactions may delete while a snapshot or a hash is being read. Beyond it they wait for that read. */
+/**
+ * The bytes that compactions may delete while a snapshot or a hash is being read. Beyond this limit, they wait for that
+ * read.
+ */
 const MAX_BYTES_UNDER_VIEWS = 16 * 1024 * 1024;
 
 export interface CompactorOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
   readonly pins: Pins;
-  /** Snapshots and hashes that are being read. The store keeps the rows that are deleted under them in memory. */
+  /**
+   * The pins of the snapshots and hashes that are being read. The store keeps rows that are deleted during such a read
+   * in memory.
+   */
   readonly views: Pins;
   readonly hashing: Hashing;
   readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Rows deleted in one go, and the pause after that (`--compaction-batch-limit`, `--compaction-sleep-interval`). */
+  /**
+   * The number of rows deleted per batch, and the pause after each batch (`--compaction-batch-limit`,
+   * `--compaction-sleep-interval`).
+   */
   readonly batchLimit: number;
   readonly pauseMs: number;
   readonly onFailure: (error: unknown) => void;
@@ -52,14 +61,14 @@ export class Compactor {
     return this.#options.views.isAwaited;
   }
 
-  /** A compaction has been scheduled, now or before the restart. */
+  /** Starts running the scheduled compactions, including any that were scheduled before a restart. */
   start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
     this.#run().catch(this.#options.onFailure);
   }
 
-  /** Resolves when the rows below a compacted revision are gone. */
+  /** Resolves when the compaction to this revision has deleted its rows. */
   async finished(revision: Revision): Promise<void> {
     const { mvcc } = this.#options.replica.machine;
     if (!mvcc.compactionJobs.some((job) => job.revision <= revision)) return;
@@ -78,7 +87,8 @@ export class Compactor {
     const { replica, hashing } = this.#options;
     for (;;) {
       const [job] = replica.machine.mvcc.compactionJobs;
-      // Also where a snapshot has taken the place of the state, which knows nothing of the compactions that were due.
+      // This also releases the waiters after a snapshot has replaced the state, because the new state lacks the
+      // compactions that were pending.
       hashing.onCompactionHashed();
       this.#notifyFinished(job?.revision ?? Infinity);
       if (!job) break;
@@ -94,7 +104,7 @@ export class Compactor {
     }
   }
 
-  /** Counts rows that are about to be deleted under open views. Says whether those views have to end first. */
+  /** Counts rows that are about to be deleted while views are open. Returns whether those views must close first. */
   #exceedsViewLimit(rows: readonly KeyVersion[]): boolean {
     this.#bytesUnderViews = this.#options.views.count === 0 ? 0 : this.#bytesUnderViews + recordBytes(rows);
     if (this.#bytesUnderViews <= MAX_BYTES_UNDER_VIEWS) return false;
@@ -106,11 +116,13 @@ export class Compactor {
     const { replica, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;
     const startMs = clock.monotonicMs();
     const { machine } = replica;
-    // Reads that began before the compaction may still name rows that go. The answers to the entries just before it begin in this turn.
+    // Reads that began before the compaction may still refer to rows that it deletes. The responses to the entries just
+    // before it start their reads in this iteration, so yield first.
     await nextIteration(clock);
     await pins.waitForExistingPins();
     if (replica.machine !== machine) return;
-    // What HashKV at exactly this revision gives from now on, with the compaction before this one.
+    // From here on, HashKV at exactly this revision returns this hash. It is computed with the previous compaction's
+    // revision.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
     const hash = job.isResumed ? undefined : await this.#options.hashing.hashAt(point);
     if (replica.machine === machine && hash) machine.mvcc.storeCompactionHash(hash);

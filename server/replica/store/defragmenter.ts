@@ -7,7 +7,7 @@ import { NodeStats } from "../node-stats.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 
-/** How long a failure is reported. The operator does not try again meanwhile. */
+/** How long a failure is reported. The operator does not retry during that time. */
 const FAILURE_REPORTED_MS = 600_000;
 
 /**
@@ -60,10 +60,10 @@ export class Defragmenter {
     const sizeBefore = machine.sizes.dbSize;
     await this.#flusher.flush();
     await store.compact(ALL_BUCKETS).catch((error: unknown) => {
-      // A snapshot has put a store without gaps in its place, and closed this one.
+      // A snapshot has replaced this store with an unfragmented one, and closed it.
       if (this.#replica.store !== store) return;
       if (this.#flusher.isStopped) throw new DomainError("stopped", { cause: error });
-      // The store has seen to it that it can go on: only the caller did not get what it wanted.
+      // The store remains usable after it runs out of disk space here, so only this request fails.
       if (!(error instanceof DiskError && error.isFull)) throw error;
       this.#logger.error("failed to defragment", { error: error.message });
       throw new DomainError("no-space", { cause: error });

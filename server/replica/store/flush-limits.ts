@@ -1,4 +1,4 @@
-/** When the write buffer is flushed to the store: as soon as one of the first three limits is reached. */
+/** The limits that trigger a flush of the write buffer to the store. Reaching any of the first three starts one. */
 export interface FlushLimits {
   readonly intervalMs: number;
   readonly rows: number;
@@ -18,7 +18,7 @@ export const DEFAULT_FLUSH_LIMITS: FlushLimits = {
   maxBufferedBytes: 8 * 1024 * 1024,
 };
 
-/** Every flush is synced, so flushing more often would only take the disk from the WAL. */
+/** Every flush is synced, so flushing more often would only compete with the WAL for the disk. */
 const MIN_INTERVAL_MS = 1;
 /** These bound the buffer's memory, and how much of the WAL a restart replays. */
 const MAX_INTERVAL_MS = 10_000;

@@ -15,15 +15,21 @@ import { headRow, pageKey, readSavedIndexHead, type SavedIndexHead } from "../..
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** Keys that are put on pages in one turn of the event loop. */
+/** The number of keys written to pages in one event-loop iteration. */
 const SLICE_KEYS = 1000;
-/** To look at a key that has not changed takes this part of the time. */
+/** The cost of visiting an unchanged key, relative to writing one. */
 const UNCHANGED_KEY_COST = 1 / 32;
-/** This part of the records may be unsaved. A start takes five times as long for each of them as for one on a page. */
+/**
+ * The share of the records that may be unsaved. At startup, an unsaved record takes five times as long to load as one
+ * on a page.
+ */
 const UNSAVED_SHARE = 1 / 32;
-/** Pages may hold so many times the records that there are. */
+/** The pages may contain at most this many times the number of existing records. */
 const MAX_GROWTH = 1.5;
-/** Before a whole index that a compaction asks for, and after a failure: whoever compacts every second does not have one saved every second. */
+/**
+ * The delay after an aborted save, and before a full save that a compaction requires. Without it, a client that
+ * compacts every second would cause a save every second.
+ */
 const COOLDOWN_MS = 10_000;
 
 export interface IndexSaverOptions {
@@ -32,7 +38,10 @@ export interface IndexSaverOptions {
   readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** With fewer records a start is quick without it; a quarter as many new ones are added to it, at least. */
+  /**
+   * With fewer records, startup is fast without a saved index. An append waits for at least a quarter as many new
+   * records.
+   */
   readonly minRecords: number;
   readonly onFailure: (error: unknown) => void;
 }
@@ -54,7 +63,7 @@ export class IndexSaver {
     this.#options = options;
   }
 
-  /** To be called after applying. */
+  /** Starts a save if one is due. Call it after applying entries. */
   onApplied(): void {
     if (this.#isRunning || this.#isStopped) return;
     const { replica, clock, minRecords, onFailure } = this.#options;
@@ -80,7 +89,10 @@ export class IndexSaver {
     this.#isStopped = true;
   }
 
-  /** Gives up where a compaction changes the index, where the disk is nearly full, and when there is another state. */
+  /**
+   * Saves the index. Aborts if a compaction changes the index, if the disk is nearly full, or if a snapshot replaces
+   * the state.
+   */
   async #save(): Promise<Outcome> {
     const { machine, store } = this.#options.replica;
     const { compactRevision } = machine.mvcc;
@@ -90,7 +102,7 @@ export class IndexSaver {
     try {
       return await this.#write(machine, store, isInvalid);
     } catch (error) {
-      // The store is closed when another one takes its place.
+      // The store is closed when another one replaces it.
       if (!isInvalid()) throw error;
       return "aborted";
     }
@@ -111,7 +123,7 @@ export class IndexSaver {
       } else await workQueue.next();
       if (isInvalid()) return "aborted";
     }
-    // What the pages say of leases may be newer than the revision: the store has to be as far.
+    // The leases on the pages may be newer than the revision, so the store must be at least as recent.
     await flusher.flush();
     if (isInvalid()) return "aborted";
     const head = { ...base, pages, revision, records: isAppend ? base.records + unsavedRecords : records };
@@ -125,7 +137,10 @@ export class IndexSaver {
   }
 }
 
-/** Not after a compaction beyond it, which has dropped versions that no page has; nor if a start would read too many that are dropped. */
+/**
+ * Checks whether the saved index can be extended. It cannot after a compaction beyond its revision, which has dropped
+ * versions that are on no page. It also cannot if startup would have to read too many dropped versions.
+ */
 function canAppendTo(
   head: SavedIndexHead,
   current: Pick<Mvcc, "compactRevision" | "unsavedRecords" | "records">,
@@ -135,13 +150,13 @@ function canAppendTo(
   );
 }
 
-/** Where a whole index begins: in the place that the one before does not take. */
+/** Returns the head for a new full index. It uses the location that the previous index does not occupy. */
 function emptyHead(previous: SavedIndexHead | undefined, compactRevision: Revision): SavedIndexHead {
   const location = previous?.place === 0 ? 1 : 0;
   return { place: location, pages: 0, otherPages: previous?.pages ?? 0, records: 0, revision: 0, compactRevision };
 }
 
-/** Pages of all versions after one revision and up to another, with pauses (undefined) between. */
+/** Yields pages with all versions after one revision and up to another. Yields undefined between time slices. */
 function* buildPages(
   index: TreeIndex,
   lessor: Lessor,
@@ -159,7 +174,7 @@ function* buildPages(
   };
   let remaining: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
   while (remaining) {
-    // A flush could not bring the store as far as a write that is half done.
+    // Wait for a partly applied write to finish, because a flush could not bring the store up to it.
     while (lessor.isChanging) yield undefined;
     remaining = index.scan(remaining, SLICE_KEYS, visit);
     work += SLICE_KEYS * UNCHANGED_KEY_COST;
@@ -170,7 +185,10 @@ function* buildPages(
   }
 }
 
-/** Those of the index before, and what an earlier one has left behind in the place of this one. */
+/**
+ * Yields deletions for the pages of the previous index, and for pages that an earlier index left in the new index's
+ * location.
+ */
 function* stalePageDeletions(
   { place: location, pages }: SavedIndexHead,
   previous: SavedIndexHead | undefined,

@@ -1,4 +1,4 @@
-/** Gives a pin back; calling it again does nothing. */
+/** Releases a pin. Calling it again does nothing. */
 export type Unpin = () => void;
 
 /**
@@ -9,12 +9,12 @@ export class Pins {
   readonly #held = new Set<object>();
   #waiters: { readonly held: Set<object>; readonly resolve: () => void }[] = [];
 
-  /** How many are held now. */
+  /** The number of pins that are currently held. */
   get count(): number {
     return this.#held.size;
   }
 
-  /** Whether somebody waits for pins to be given back. */
+  /** Whether a caller is waiting for pins to be released. */
   get isAwaited(): boolean {
     return this.#waiters.length > 0;
   }
@@ -27,7 +27,7 @@ export class Pins {
     };
   }
 
-  /** Resolves when all pins that are held now have been given back. */
+  /** Resolves when all pins that are currently held have been released. */
   async waitForExistingPins(): Promise<void> {
     if (this.#held.size === 0) return;
     await new Promise<void>((resolve) => {

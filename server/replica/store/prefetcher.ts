@@ -19,7 +19,7 @@ const MAX_DECODED_BYTES = 128 * 1024;
 export class Prefetcher {
   readonly #replica: Replica;
   readonly #reader: StoreReader;
-  /** No entry is examined twice. */
+  /** The index of the last examined entry, so that no entry is examined twice. */
   #examined: Index = 0;
 
   constructor(replica: Replica, reader: StoreReader) {

@@ -28,7 +28,7 @@ export class RecordFetcher {
     this.#clock = clock;
   }
 
-  /** Resolves with the records in the order of `revisions`. They must exist, because the key index names them. */
+  /** Resolves with the records in the order of `revisions`. They must exist, because the key index refers to them. */
   async fetch(revisions: readonly SizedRevision[], store: Store): Promise<readonly Uint8Array[]> {
     if (this.#open?.store !== store) this.#send();
     const lookup = (this.#open ??= this.#begin(store));

@@ -81,8 +81,8 @@ export class StoreFlusher {
   }
 
   /**
-   * Flushes an effect that the log does not hold, before a client is told of it. Rejects with the fault "stopped" if the
-   * store is about to close.
+   * Flushes an effect that the log does not hold, before it is reported to a client. Rejects with the fault "stopped"
+   * if the store is about to close.
    */
   async flushForRequest(): Promise<void> {
     if (this.#isStopped) throw new DomainError("stopped");
@@ -90,7 +90,8 @@ export class StoreFlusher {
   }
 
   /**
-   * Like `flush`, but calls `look` before another flush can start, so a scan opened there shows exactly that position.
+   * Like `flush`, but calls `onFlushed` before another flush can start, so a scan opened there shows exactly that
+   * position.
    */
   async flushAnd<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
     while (this.#running) await this.#running;

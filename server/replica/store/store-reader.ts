@@ -29,7 +29,7 @@ interface ReadState {
 }
 
 /**
- * Runs the reads that pure code expresses as generators. It fetches the stored records that they ask for, reserves
+ * Runs the reads that pure code expresses as generators. It fetches the stored records that they request, reserves
  * memory for large responses, and yields to the event loop between slices.
  */
 export class StoreReader {
@@ -49,7 +49,7 @@ export class StoreReader {
 
   /**
    * Runs a read to completion. Returns synchronously if the read is short and its data is in memory. Rejects with
-   * "canceled" once `asker` is canceled, because thousands of abandoned reads would fill the memory.
+   * "canceled" once the request is canceled, because thousands of abandoned reads would fill the memory.
    */
   run<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
     // Even small responses add up if the client does not read them.
@@ -93,7 +93,7 @@ export class StoreReader {
   }
 
   /**
-   * Continues a read that has yielded. A pin keeps the records that it has asked for, or will ask for, in the store. It
+   * Continues a read that has yielded. A pin keeps the records that it has requested, or will request, in the store. It
    * keeps using that store even if a snapshot replaces it.
    */
   async #continueRead<T>(

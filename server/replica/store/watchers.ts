@@ -14,59 +14,66 @@ import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** Watchers that catch up in one pass over the history (etcd's maxWatchersPerSync). */
+/** The maximum number of watchers that catch up in one pass through the history (etcd's maxWatchersPerSync). */
 const WATCHERS_PER_PASS = 512;
-/** Bytes of history read before others get a turn. */
+/** The bytes of history that are read before yielding to the event loop. */
 const SLICE_BYTES = 256 * 1024;
-/** Rows of the buffer that are delivered in the turn in which watchers become synced. */
+/** The maximum number of buffered rows that are delivered in the iteration in which watchers become synced. */
 const MAX_BUFFERED_ROWS = 5000;
-/** How long to wait before a watcher whose reader was too slow is looked at again. */
+/** The delay before a watcher whose client was too slow is checked again. */
 const RETRY_MS = 100;
 
-/** Revisions that are soon read. */
+/** A watcher that is fewer than this many revisions behind can catch up quickly. */
 const NEAR_REVISIONS = 1000;
 
-/** How much history a watcher has to read. Who has little does not wait for those who begin years ago. */
+/**
+ * How much history a watcher has to read. Watchers that are slightly behind do not wait for those that start far in the
+ * past.
+ */
 type Distance = "near" | "far";
 
-/** Where a watcher's events go. */
+/** The receiver of a watcher's events. */
 export interface WatchSink {
   /**
-   * All events of one revision that match, in order. The header's revision is that of the events while they happen, and the
-   * store's present one where they are history. False means: no more for now, the rest will be read from history.
+   * Delivers all matching events of one revision, in order. For live events, the header's revision is that of the
+   * events. For history, it is the store's current revision. Returns false to stop delivery for now. The remaining
+   * events are then read from history.
    */
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean;
-  /** The watcher was synced and has to read history from now on. */
+  /** Called when the watcher becomes unsynced and must read history. */
   onBehind?(): void;
-  /** A pass over history begins, and has ended: what it brings may go out together. */
+  /** Called when a pass through the history begins and when it ends. The events of one pass may be sent together. */
   onPass?(state: "begun" | "ended"): void;
-  /** History from the wanted revision on is gone; the watcher is no more. */
+  /** Called when the history that the watcher needs has been compacted. The watcher has been removed. */
   onCompacted(compactRevision: Revision): void;
-  /** Whether it would take events again after having refused. */
+  /** Whether the sink accepts events again after it has stopped delivery. */
   isReady(): boolean;
 }
 
-/** A watcher's place in history. Its owner removes it when its stream ends. */
+/** A handle to a registered watcher. Its owner removes it when its stream ends. */
 export interface WatchHandle {
-  /** Has seen every event up to the store's revision, and is not waiting for a future one. */
+  /** Whether the watcher has seen every event up to the store's revision, and is not waiting for a future revision. */
   readonly isSynced: boolean;
   remove(): void;
 }
 
-/** It is in the hub while it is synced. A put may go to thousands, so each is as few objects as can be. */
+/**
+ * One watcher, which is registered with the hub while it is synced. A put may go to thousands of watchers, so each uses
+ * as few objects as possible.
+ */
 class Watcher implements WatchHandle, HubWatcher {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** The first revision that it has not seen. */
+  /** The first revision that the watcher has not seen. */
   minRevision: Revision;
   readonly sink: WatchSink;
   readonly #owner: Watchers;
   state: "synced" | "behind" | "removed" = "behind";
   /**
-   * Keeps the history that it has yet to read, whatever is compacted meanwhile: it was synced, and a large revision is read later.
-   * Only for as long as its reader keeps pace.
+   * A pin that protects the watcher's unread history from compaction. It is taken when a synced watcher defers reading
+   * a large revision, and is held only while the client keeps up.
    */
   historyPin: Unpin | undefined;
 
@@ -119,13 +126,13 @@ export class Watchers {
   readonly #onFailure: (error: unknown) => void;
   readonly #all = new Set<Watcher>();
   readonly #behind = new Set<Watcher>();
-  /** Those whose history is just being read. */
+  /** The watchers whose history is currently being read. */
   readonly #reading = new Set<Watcher>();
   readonly #lanes: Readonly<Record<Distance, { isRunning: boolean }>> = {
     near: { isRunning: false },
     far: { isRunning: false },
   };
-  /** Grows when the replica is replaced: a pass over the old one's history ends. */
+  /** Incremented when the replica is replaced, which ends any pass through the old replica's history. */
   #generation = 0;
 
   constructor(options: {
@@ -148,7 +155,7 @@ export class Watchers {
     return this.#replica.machine.mvcc.currentRevision;
   }
 
-  /** The present revision is a large one, of which not everybody knows yet. */
+  /** Whether the current revision is a large one that has not been delivered to all watchers yet. */
   get isNotifying(): boolean {
     return this.#replica.machine.watchHub.isNotifying;
   }
@@ -161,7 +168,10 @@ export class Watchers {
     return this.#behind.size;
   }
 
-  /** Adds a watcher from a revision on (0: from now). Events are delivered from the next turn of the event loop on. */
+  /**
+   * Adds a watcher that starts at a revision, where 0 means the next one. Delivery starts in the next event-loop
+   * iteration.
+   */
   add(target: Omit<WatchTarget, "minRevision">, startRevision: Revision, sink: WatchSink): WatchHandle {
     const minRevision = startRevision > 0 ? startRevision : this.currentRevision + 1;
     const watcher = new Watcher(this, { ...target, minRevision }, sink);
@@ -179,20 +189,24 @@ export class Watchers {
     watcher.state = "removed";
   }
 
-  /** The replica has been replaced by a snapshot: everybody reads the new one's history from where they were. */
+  /**
+   * Called when a snapshot has replaced the replica. Each watcher continues from its position in the new replica's
+   * history.
+   */
   onReplicaReplaced(previousRevision: Revision): void {
     this.#generation++;
     for (const watcher of this.#all) {
       watcher.releaseHistory();
       if (watcher.state !== "synced") continue;
-      // It has seen all of the old one, even if nothing was for it: it must not be told of a compaction there.
+      // The watcher has seen all of the old replica's history, even if no event matched. A compaction within that
+      // history must not cancel it.
       watcher.minRevision = Math.max(watcher.minRevision, previousRevision + 1);
       if (watcher.minRevision > this.currentRevision) this.#attach(watcher);
       else this.#fallBehind(watcher);
     }
   }
 
-  /** A synced watcher takes nothing from the hub any more. */
+  /** Removes a synced watcher from the hub, so that it continues from history. */
   markUnsynced(watcher: Watcher, { keepsHistory = false } = {}): void {
     assert(watcher.state === "synced", "only a synced watcher is in the hub");
     if (keepsHistory) watcher.historyPin = this.#pins.pin();
@@ -218,7 +232,7 @@ export class Watchers {
     return this.currentRevision - minRevision < NEAR_REVISIONS ? "near" : "far";
   }
 
-  /** Goes on with those who are behind, after a pass. */
+  /** Schedules further passes for the watchers that are still behind after a pass. */
   #scheduleNextPasses(): void {
     const delays = new Map<Distance, number>();
     for (const watcher of this.#behind) {
@@ -249,7 +263,7 @@ export class Watchers {
     else this.#clock.after(delayMs, run);
   }
 
-  /** One pass: takes some watchers that are behind through the store's history and then through the buffer's. */
+  /** Runs one pass, which delivers the store's history and then the write buffer's to a batch of unsynced watchers. */
   async #catchUp(distance: Distance): Promise<void> {
     const batch = this.#dropCompacted(this.#nextBatch(distance));
     if (batch.length === 0) return;
@@ -260,14 +274,14 @@ export class Watchers {
     try {
       await this.#flusher.flush();
       if (generation !== this.#generation) return;
-      // The view that the scan opens holds exactly the revisions up to here; later ones are in the buffer or in a later flush.
+      // The scan's view holds exactly the revisions up to this one. Later ones are in the buffer or in a later flush.
       const scannedTo = this.#flusher.flushedRevision;
       const completed = await retryAbortedScan(() => this.#readHistory(batch, generation));
       if (generation !== this.#generation) return;
       for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedTo + 1);
       if (this.#flusher.flushedRevision === scannedTo) this.#attachFromBuffer(completed);
     } catch (error) {
-      // The next pass goes on from where everybody is by now.
+      // The next pass continues from the position that each watcher has reached.
       if (!(error instanceof ScanAbortedError)) throw error;
     } finally {
       for (const watcher of batch) {
@@ -278,7 +292,10 @@ export class Watchers {
     }
   }
 
-  /** Says who has come through it all. One that refuses leaves the pass, even if it would take events again before the end. */
+  /**
+   * Delivers the store's history, and returns the watchers that received all of it. A watcher that stops delivery
+   * leaves the pass, even if it becomes ready again before the pass ends.
+   */
   async #readHistory(batch: readonly Watcher[], generation: number): Promise<readonly Watcher[]> {
     const from = Math.min(...batch.map((watcher) => watcher.minRevision));
     const scan = this.#replica.store.scan(bucketRange("key", encodeRevision(from, 0, false)));
@@ -289,7 +306,7 @@ export class Watchers {
         const rows = await scan.next(SLICE_BYTES);
         if (generation !== this.#generation) return [];
         removeBusyWatchers(reading);
-        // The rest would be read for nobody, and again in the next pass.
+        // No watcher is left to receive the rest, and the next pass would read it again.
         if (reading.size === 0) return [];
         if (rows.length === 0) {
           events.finish();
@@ -306,8 +323,8 @@ export class Watchers {
   }
 
   /**
-   * All in one turn: what the buffer holds is delivered, and from then on the hub delivers. If it holds too much for that, the
-   * next pass finds it in the store.
+   * Delivers the buffered rows and registers the watchers with the hub, all in one event-loop iteration. If the buffer
+   * holds too many rows for that, the next pass reads them from the store.
    */
   #attachFromBuffer(batch: readonly Watcher[]): void {
     const from = Math.min(...batch.map((watcher) => watcher.minRevision));
@@ -325,7 +342,10 @@ export class Watchers {
     }
   }
 
-  /** History for those who read it, each from its own place on. Who refuses is taken out of the set. */
+  /**
+   * Creates the event source that delivers history to each watcher from its own position. A watcher that stops delivery
+   * is removed from the set.
+   */
   #eventsFor(reading: Set<Watcher>): HistoryEvents<Watcher> {
     const deliver = (watcher: Watcher, events: readonly Event[], revision: Revision): void => {
       if (!reading.has(watcher) || watcher.state !== "behind" || revision < watcher.minRevision) return;
@@ -356,7 +376,7 @@ export class Watchers {
   }
 }
 
-/** Takes out those whose readers have not taken what they were given. */
+/** Removes the watchers whose clients have not consumed the events that were already delivered. */
 function removeBusyWatchers(reading: Set<Watcher>): void {
   for (const watcher of reading) if (!watcher.sink.isReady()) reading.delete(watcher);
 }
