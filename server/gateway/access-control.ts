@@ -2,11 +2,14 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { isSecure, tlsPeerOf } from "../rpc/tls-peer.ts";
 
 export interface AccessControlOptions {
-  /** Origins that browsers may call from. Empty, or with `*`: any. */
+  /** The origins that browsers may call from. An empty list or `*` allows all origins. */
   readonly cors: readonly string[];
-  /** Host names that requests without TLS may be for. Empty, or with `*`: any. */
+  /** The host names that requests without TLS may address. An empty list or `*` allows all hosts. */
   readonly hostWhitelist: readonly string[];
-  /** Whether a certificate that names a user has to be refused at the gateway: it would not count there. */
+  /**
+   * Whether the gateway must refuse a client certificate that names a user, because the gateway would ignore that
+   * identity.
+   */
   readonly refusesNamedCertificates: () => boolean;
   readonly onRefusedHost: (host: string) => void;
 }
@@ -16,10 +19,13 @@ const CORS_HEADERS = {
   "Access-Control-Allow-Headers": "accept, content-type, authorization",
 } as const;
 
-/** Answers a request; rejects with a bug. */
+/** Handles an HTTP request. A rejection is treated as a bug. */
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
-/** What every HTTP request on the client port has to pass: hosts, origins, and the old prefix of the gateway. */
+/**
+ * Wraps a handler with the host and origin checks for every HTTP request on the client port. It also maps the gateway's
+ * legacy `/v3beta/` prefix to `/v3/`.
+ */
 export function accessControl(options: AccessControlOptions, next: HttpHandler): HttpHandler {
   return async (request, response) => {
     request.url = request.url?.replace(/^\/v3beta\//, "/v3/");
@@ -43,7 +49,9 @@ export function accessControl(options: AccessControlOptions, next: HttpHandler):
   };
 }
 
-/** Whether a connection may become a WebSocket: browsers send these wherever the page came from. */
+/**
+ * Checks whether a connection may be upgraded to a WebSocket. Browsers allow such requests from pages of any origin.
+ */
 export function mayUpgrade({ hostWhitelist }: AccessControlOptions, request: IncomingMessage): boolean {
   return isSecure(request.socket) || isAllowed(hostWhitelist, hostOf(request));
 }
@@ -73,7 +81,7 @@ function allowedOrigin(cors: readonly string[], origin: string | undefined): str
   return origin !== undefined && cors.includes(origin) ? origin : undefined;
 }
 
-/** Without the port. */
+/** Returns the Host header without the port. */
 function hostOf({ headers }: IncomingMessage): string {
   const host = headers.host ?? "";
   return /^\[(.*)\](?::\d+)?$/.exec(host)?.[1] ?? host.replace(/:\d*$/, "");

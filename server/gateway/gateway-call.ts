@@ -7,22 +7,22 @@ import { formatRemoteAddress } from "../ports/guard-socket.ts";
 import type { CallContext } from "../rpc/service.ts";
 import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
-/** Headers that clients set for HTTP's sake; a method sees them under this prefix (grpc-gateway's metadata). */
+/** A method sees standard HTTP headers as metadata with this prefix, as in grpc-gateway. */
 const FORWARDED_PREFIX = "grpcgateway-";
 const FORWARDED = new Set(["accept", "authorization", "content-type", "host", "origin", "referer", "user-agent"]);
-/** What comes with this prefix is meant for the method. */
+/** Headers with this prefix are passed to the method as metadata. */
 const METADATA_PREFIX = "grpc-metadata-";
 
-/** A call that came over HTTP. */
+/** The context of a call that arrived through the JSON gateway. */
 export class GatewayCall implements CallContext, ResponseConsumer {
   readonly host: string;
   /** The client's address and port, for the log. */
   readonly remote: string;
   readonly connection: object;
   readonly memory: CallAccount;
-  /** There is one answer at a time on a connection. */
+  /** Always false, because a connection carries one response at a time. */
   readonly isBehind = false;
-  /** Records and message are claimed by themselves; JSON and its bytes come on top. */
+  /** The JSON string and its bytes. The records and the encoded message are reserved separately. */
   readonly copies = 2;
   readonly #headers: IncomingHttpHeaders;
   readonly #onCancelled: (() => void)[] = [];
@@ -54,14 +54,14 @@ export class GatewayCall implements CallContext, ResponseConsumer {
     this.#disconnect();
   }
 
-  /** The client has taken its answer, or has gone. */
+  /** Finishes the call after the client has received its response or has disconnected. */
   end(): void {
     this.#isFinished = true;
     this.memory.close();
     for (const run of this.#onFinished.splice(0)) run();
   }
 
-  /** How long the client waits; undefined: as long as it takes. */
+  /** The client's timeout, or undefined if it set none. */
   get timeoutMs(): number | undefined {
     return parseTimeoutMs(this.#header("grpc-timeout"));
   }
@@ -75,7 +75,7 @@ export class GatewayCall implements CallContext, ResponseConsumer {
     return this.#header(`${METADATA_PREFIX}${key}`);
   }
 
-  /** Who speaks to the gateway proves itself with a token: etcd's gateway has no certificate of the client's either. */
+  /** Gateway clients authenticate with a token. etcd's gateway does not pass on the client's certificate either. */
   peerCommonName(): undefined {
     return undefined;
   }

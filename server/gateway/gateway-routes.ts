@@ -1,4 +1,7 @@
-/** Where the JSON gateway has a method; some methods have two places. All are POST with the request as body (etcd's rpc.proto). */
+/**
+ * Maps the JSON gateway's paths to gRPC methods, as in etcd's rpc.proto. Some methods have two paths. Every route is a
+ * POST with the request as its body.
+ */
 export const GATEWAY_ROUTES: ReadonlyMap<string, string> = new Map(
   Object.entries({
     "/v3/kv/range": "/etcdserverpb.KV/Range",

@@ -12,17 +12,20 @@ import { splitJsonStream } from "./split-json-stream.ts";
 import { httpStatusOf, statusJson } from "./status-json.ts";
 import { acceptWebSocket, webSocketCallHeaders, type WebSocketConnection } from "./websocket.ts";
 
-/** What grpc-gateway says of every call that was carried to a method. */
+/** The headers that grpc-gateway sets on the response of every call that reached a method. */
 const RESPONSE_HEADERS = {
   "Content-Type": "application/json",
   "Grpc-Metadata-Content-Type": "application/grpc",
 } as const;
 const NOT_FOUND = { code: Code.NOT_FOUND, message: "Not Found" } as const;
 const WRONG_METHOD = { code: Code.UNIMPLEMENTED, message: "Method Not Allowed" } as const;
-/** The most that frames a piece of a body: the head of a chunk. */
+/** The most bytes of chunked-encoding overhead for one piece of a body. */
 const FRAMING_BYTES = 32;
 
-/** Every method by JSON over HTTP, under `/v3/`; streams also over WebSockets. The methods do not know it. */
+/**
+ * Serves the gRPC methods as JSON over HTTP under `/v3/`, and streams also over WebSockets. The methods are independent
+ * of the transport.
+ */
 export class Gateway {
   readonly #options: JsonCallOptions;
   readonly #methods: ReadonlyMap<string, BoundMethod>;
@@ -34,12 +37,12 @@ export class Gateway {
     this.#methods = new Map(routes.filter((route): route is [string, BoundMethod] => route[1] !== undefined));
   }
 
-  /** Whether a path is the gateway's; everything under it is answered here. */
+  /** Checks whether a path belongs to the gateway, which handles everything under `/v3/`. */
   static owns(path: string): boolean {
     return path.startsWith("/v3/");
   }
 
-  /** Answers a request; rejects with a bug. */
+  /** Handles an HTTP request. A rejection indicates a bug. */
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const method = this.#methods.get(pathOf(request));
     if (!method) return sendStatus(response, NOT_FOUND);
@@ -66,7 +69,10 @@ export class Gateway {
     else await this.#serveStream(method, exchange, response);
   }
 
-  /** Takes over a connection that asks for a WebSocket: texts in are requests, texts out are what HTTP would answer line by line. */
+  /**
+   * Upgrades a connection to a WebSocket. Each incoming message is a request, and each outgoing message is one line of
+   * the equivalent HTTP response.
+   */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const method = this.#methods.get(pathOf(request));
     const connection =
@@ -76,7 +82,7 @@ export class Gateway {
         onOverhead: (bytes) => this.#options.accounts.onParsed(request.socket, bytes),
       });
     if (!connection) {
-      // Nobody reads this socket any more, so its client's end would never be seen.
+      // Destroy the socket explicitly. Nothing reads from it, so the client's disconnect would never be detected.
       socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", () => socket.destroy());
       return;
     }
@@ -87,14 +93,17 @@ export class Gateway {
     );
   }
 
-  /** The head counts here as well as for the connection: a handler holds it after its client has gone. */
+  /**
+   * Opens the call's memory account. The headers are charged both here and to the connection, because a handler can
+   * hold them after its client has disconnected.
+   */
   #openAccount(request: IncomingMessage): CallAccount {
     const memory = this.#options.accounts.openCall(request.socket);
     memory.keep(estimateHeaderBytes(request));
     return memory;
   }
 
-  /** The requests in a body. What is read of it moves from the socket's account to the call's. */
+  /** Splits a body into requests. As the body is read, its bytes move from the socket's account to the call's. */
   #requests(body: AsyncIterable<string>, socket: Socket, call: GatewayCall): AsyncIterable<string> {
     const { accounts, maxReceiveBytes } = this.#options;
     async function* pieces(): AsyncGenerator<string> {
@@ -107,13 +116,13 @@ export class Gateway {
   }
 
   /**
-   * Reads what is left of a body that nobody wants any more. Node does that only for bodies that nobody has begun to read, and a
-   * connection that is not read brings neither its next request nor its client's hang-up.
+   * Reads and discards the rest of a body. Node does this only for bodies that were never read. Without it, the server
+   * would see neither the connection's next request nor the client's disconnect.
    */
   #discardRest(request: IncomingMessage): void {
     if (request.readableEnded || request.listenerCount("data") > 0) return;
     const { socket } = request;
-    // A reader that was left waiting would keep the stream from flowing.
+    // A leftover `readable` listener would keep the stream from flowing.
     request.removeAllListeners("readable");
     request.on("data", (piece: string) => {
       this.#options.accounts.onParsed(socket, Buffer.byteLength(piece) + FRAMING_BYTES);
@@ -143,7 +152,7 @@ export class Gateway {
   ): Promise<void> {
     try {
       await callStream(method, exchange, this.#options);
-      // A stream that said nothing was never begun: grpc-gateway answers with an empty page.
+      // If the stream sent no responses, the headers are still unsent. grpc-gateway returns an empty body in that case.
       if (!response.headersSent) response.writeHead(200, { "Content-Length": 0 });
       response.end();
     } catch (error) {
@@ -181,7 +190,7 @@ export class Gateway {
   }
 }
 
-/** The body, which the client may cut short: then nobody is left who waits for an answer. */
+/** Yields the request body. If the client aborts it, the call fails as canceled. */
 async function* readBody(request: IncomingMessage, onDone: () => void): AsyncGenerator<string> {
   try {
     yield* request.iterator({ destroyOnReturn: false }) as AsyncIterable<string>;
@@ -205,7 +214,7 @@ function sendStatus(response: ServerResponse, status: Parameters<typeof statusJs
   response.end(text);
 }
 
-/** Resolves when more may be written, also when nobody reads any more. */
+/** Resolves when the response is writable again or has closed. */
 function drained(response: ServerResponse): Promise<void> {
   if (response.destroyed || !response.writableNeedDrain) return Promise.resolve();
   return new Promise((resolve) => {

@@ -3,10 +3,10 @@ import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/admin/heal
 import { requestWork } from "../scheduling/request-work.ts";
 import type { HttpHandler } from "./access-control.ts";
 
-/** Node takes seconds for a query of a megabyte. */
+/** URLs are limited because Node takes seconds to parse a one-megabyte query. */
 const MAX_URL_LENGTH = 8 * 1024;
 
-/** What whoever probes or scrapes a member is told. */
+/** The data sources for health probes and metrics scrapes. */
 export interface ProbeSources {
   readonly health: (options: {
     readonly isSerializable: boolean;
@@ -17,17 +17,19 @@ export interface ProbeSources {
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
-/** What plain HTTP on the client port needs to answer. */
+/** The data sources for the plain HTTP endpoints on the client port. */
 export interface HttpSources extends ProbeSources {
   readonly version: () => { readonly etcdserver: string; readonly etcdcluster: string; readonly storage: string };
-  /** What /debug/vars shows of the process and of raft; undefined: there is nothing yet. */
+  /** The process and Raft variables for /debug/vars. Undefined if they are not available yet. */
   readonly debugVariables?: () => Readonly<Record<string, unknown>>;
 }
 
-/** A page without a source is not there. */
+/** An endpoint without a source returns 404. */
 type Sources = Omit<ProbeSources, "metrics"> & Partial<HttpSources>;
 
-/** `/health`, `/livez`, `/readyz`, `/metrics`, `/version` and `/debug/vars`, with etcd's bodies and codes. */
+/**
+ * Serves `/health`, `/livez`, `/readyz`, `/metrics`, `/version` and `/debug/vars`, with etcd's bodies and status codes.
+ */
 export function httpHandler(sources: Sources): HttpHandler {
   return (request, response) => route(sources, request, response);
 }
@@ -55,7 +57,7 @@ async function route(sources: Sources, request: IncomingMessage, response: Serve
       if (!sources.metrics) return notFound(response);
       if (!requireGet(request, response)) return;
       const { contentType, text } = await sources.metrics();
-      // All who have asked meanwhile get it at once.
+      // All concurrent scrapes get the result at the same time, so spread their responses over time slices.
       await requestWork.next();
       send(response, 200, contentType, text);
       return;
@@ -75,7 +77,7 @@ function notFound(response: ServerResponse): void {
   send(response, 404, "text/plain; charset=utf-8", "404 page not found\n");
 }
 
-/** One variable a line, as Go's expvar writes them. */
+/** Formats one variable per line, as Go's expvar does. */
 function variablesText(variables: Readonly<Record<string, unknown>>): string {
   const lines = Object.entries(variables).map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
   return `{\n${lines.join(",\n")}\n}`;

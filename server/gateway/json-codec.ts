@@ -6,18 +6,26 @@ import { Code, RpcError } from "../rpc/status.ts";
 import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import { JsonThread, type JsonJobContext } from "./json-thread.ts";
 
-/** Characters of JSON, or bytes of an answer, that are translated in this thread: it takes a few milliseconds. */
+/**
+ * The most characters of JSON, or bytes of a response, that are converted on the main thread. This takes a few
+ * milliseconds.
+ */
 const MAX_INLINE_LENGTH = 16 * 1024;
-/** The same for its objects, each of which takes some microseconds. */
+/** The most JSON objects that are parsed on the main thread. Each takes a few microseconds. */
 const MAX_INLINE_OBJECTS = 512;
-/** Bytes of an answer whose JSON, a third longer, still is a string to V8. */
+/** The largest response whose JSON, which is a third longer, still fits in a V8 string. */
 const MAX_JSON_RESPONSE_BYTES = 384 * 1024 * 1024;
-/** From so many on they wait for their turn: many connections may bring theirs at once. */
+/**
+ * Conversions of at least this length wait for a time slice, because many connections may need one at the same time.
+ */
 const MIN_QUEUED_LENGTH = 1024;
 
 const thread = new JsonThread();
 
-/** The request that a JSON text says; `onDecoded` is told what its objects take. Fault: there is none in it, or it is too large. */
+/**
+ * Decodes a request from JSON, and passes the memory size of its objects to `onDecoded`. Fault: the text is not a valid
+ * request, or is too large.
+ */
 export async function decodeRequest(
   { input, decode }: BoundMethod,
   text: string,
@@ -38,7 +46,10 @@ export async function decodeRequest(
   return request;
 }
 
-/** An answer as JSON. It goes by way of its bytes, some answers are nothing else, and is free to be changed at once. */
+/**
+ * Converts a response to JSON by way of its protobuf encoding, because some responses exist only as bytes. The caller
+ * may modify the response as soon as this returns.
+ */
 export function responseToJson(
   method: BoundMethod,
   response: unknown,
@@ -47,7 +58,7 @@ export function responseToJson(
   return encodedResponseToJson(method, method.encode(response), context);
 }
 
-/** The same for an answer that is encoded already. */
+/** Converts an encoded response to JSON. */
 export function encodedResponseToJson(
   { output }: BoundMethod,
   bytes: Uint8Array,

@@ -13,24 +13,27 @@ import { ResponseLines } from "./response-lines.ts";
 import { decodeRequest, encodedResponseToJson } from "./json-codec.ts";
 import { statusJson } from "./status-json.ts";
 
-/** Characters of requests that a stream may bring into one turn of the event loop: a packet may hold thousands of small ones. */
+/**
+ * The most request characters that a stream may process in one event-loop iteration. One packet may hold thousands of
+ * small requests.
+ */
 const MAX_LENGTH_PER_ITERATION = 16 * 1024;
-/** What a request costs beside its length, in characters. */
+/** The fixed cost of a request, in characters, in addition to its length. */
 const REQUEST_COST = 256;
 
-/** How a method is called by JSON, whatever carries the texts. */
+/** The input and output of a JSON call, independent of whether HTTP or a WebSocket carries it. */
 export interface JsonExchange {
   readonly call: GatewayCall;
-  /** The client's JSON values, one text each. */
+  /** The client's JSON values, one per string. */
   readonly requests: AsyncIterable<string>;
-  /** Queues one line; false: wait for `drained`. */
+  /** Queues one line. Returns false if the caller should wait for `drained`. */
   readonly send: (line: string) => boolean;
   readonly drained: () => Promise<void>;
 }
 
 export interface JsonCallOptions {
   readonly maxReceiveBytes: number;
-  /** Where the memory that clients hold is counted (`grpc/socket-accounts`). */
+  /** Tracks the memory that clients use (`grpc/socket-accounts`). */
   readonly accounts: {
     openCall(socket: Socket): CallAccount;
     onParsed(socket: Socket, bytes: number): void;
@@ -44,7 +47,7 @@ export interface JsonCallOptions {
 type StreamMethod = Extract<BoundMethod, { readonly kind: "server_streaming" | "bidi_streaming" }>;
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
-/** The answer to a unary call as JSON text. Rejects with an RpcError. */
+/** Runs a unary call and returns its response as JSON. Rejects with an RpcError. */
 export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<string> {
   const record = new CallRecord(exchange.call.remote);
   return withStatus(method, exchange.call, record, options, async () => {
@@ -55,7 +58,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     [record.request, record.requestBytes] = [request, text.length];
     await memory.reserveForHandler(method);
     const response = await memory.runHandler(() => method.handle(request, call));
-    // No pause if there is room: this answer has to be counted before the next one asks.
+    // Do not yield if the budget has space. This response must be charged before the next one checks the budget.
     const encodingBudget = memory.reserveForEncoding(method);
     if (encodingBudget) await encodingBudget;
     requireOpen(memory);
@@ -67,7 +70,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
   });
 }
 
-/** Runs a stream: `{"result": …}` for each answer. Rejects with an RpcError. */
+/** Runs a streaming call, and sends `{"result": …}` for each response. Rejects with an RpcError. */
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
   return withStatus(method, exchange.call, undefined, options, async () => {
     const { call } = exchange;
@@ -91,7 +94,7 @@ export function callStream(method: StreamMethod, exchange: JsonExchange, options
   });
 }
 
-/** How a stream says that it has failed. */
+/** Returns the line that reports a stream's failure. */
 export function errorLine(status: Status): string {
   return `{"error":${statusJson(status)}}`;
 }
@@ -100,20 +103,23 @@ function requireOpen(memory: CallAccount): void {
   if (memory.isClosed) throw new DomainError("canceled");
 }
 
-/** A client that says nothing means the empty request. */
+/** Returns the first text. An empty body stands for the empty request. */
 async function firstText(texts: AsyncIterable<string>): Promise<string> {
   for await (const text of texts) return text;
   return "";
 }
 
-/** A bidirectional stream is told of no request that cannot be read, nor of anything behind it: so does grpc-gateway. */
+/**
+ * Yields a stream's decoded requests. As in grpc-gateway, the input of a bidirectional stream ends silently at the
+ * first request that cannot be decoded.
+ */
 async function* decodeRequests(
   method: StreamMethod,
   { requests: texts, call }: JsonExchange,
   { maxReceiveBytes, clock }: JsonCallOptions,
 ): AsyncGenerator<unknown> {
   let largestBytes = 0;
-  // The largest request stays counted: a loop over the requests holds on to the last one.
+  // The largest request stays charged, because a loop over the requests keeps the last one alive.
   const count = (bytes: number): void => {
     call.memory.keep(Math.max(0, bytes - largestBytes));
     largestBytes = Math.max(bytes, largestBytes);
@@ -154,7 +160,7 @@ async function withStatus<T>(
     timedOut.reject(new RpcError(Code.DEADLINE_EXCEEDED, "context deadline exceeded"));
   }
   try {
-    // No timer is that short, and a read may be answered in the same turn.
+    // Timers cannot fire this soon, and a read may complete within the same event-loop iteration.
     if (timeoutMs !== undefined && timeoutMs < 1) timeOut();
     const result = await (deadline === undefined ? run() : Promise.race([timedOut.promise, run()]));
     end(Code.OK);

@@ -1,10 +1,16 @@
 import { create, type DescMessage, fromBinary, fromJson, toBinary, toJson, type JsonValue } from "@bufbuild/protobuf";
 import { checkMessage, checkStructure } from "./strict-json.ts";
 
-/** Txns within txns; etcd's limit of operations lets 128 levels through, of three messages and lists each. */
+/**
+ * The recursion limit for nested transactions. etcd's operation limit allows 128 levels, and each level takes three
+ * messages and lists.
+ */
 const MAX_DEPTH = 1000;
 
-/** A message that a JSON text says, in its bytes; no text is an empty one. Unknown fields are passed over, as etcd does. */
+/**
+ * Converts JSON to a protobuf-encoded message. An empty string yields an empty message. Unknown fields are ignored, as
+ * in etcd.
+ */
 export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array {
   if (text === "") return toBinary(type, create(type));
   const json = parseExactly(text);
@@ -12,19 +18,21 @@ export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array {
   return toBinary(type, fromJson(type, json, { ignoreUnknownFields: true, recursionLimit: MAX_DEPTH }));
 }
 
-/** A message as JSON under the names of the .proto files, without what has its default. */
+/**
+ * Converts a protobuf-encoded message to JSON. It uses the field names of the .proto files and omits default values.
+ */
 export function protobufToJson(type: DescMessage, bytes: Uint8Array): string {
   return JSON.stringify(
     toJson(type, fromBinary(type, bytes, { recursionLimit: MAX_DEPTH }), { useProtoFieldName: true }),
   );
 }
 
-/** Integers that a `number` would round stay texts, which a 64-bit field takes as well. */
+/** Parses JSON, keeping integers that a `number` would round as strings. A 64-bit field accepts either form. */
 function parseExactly(text: string): JsonValue {
   const json = JSON.parse(text) as JsonValue;
-  // Before the reviver, which is recursive.
+  // Check the nesting depth before the reviver runs, because the reviver is recursive.
   checkStructure(text);
-  // Most texts have none, and a reviver takes ten times as long as the parser alone.
+  // Most texts have no large integers, and a reviver makes parsing ten times slower.
   return /\d{16}/.test(text) ? (JSON.parse(text, exactIntegers as Reviver) as JsonValue) : json;
 }
 

@@ -10,13 +10,12 @@ const QUOTE_OR_ESCAPE = /["\\]/g;
 const MAX_DELIMITERS = 500_000;
 
 /**
- * Splits a text that arrives in pieces into the JSON values that stand in it one after the other, with or without
- * anything between them. Whether each is sound is for its parser to say. Each character is looked at once, however small the
- * pieces are.
+ * Splits a text that arrives in pieces into consecutive JSON values, with or without separators between them.
+ * Validating each value is left to the parser. Each character is scanned once, however small the pieces are.
  */
 export class JsonSplitter {
   readonly #maxLength: number;
-  /** Of the value that has begun. */
+  /** The pieces of the current, incomplete value. */
   #parts: string[] = [];
   #length = 0;
   #depth = 0;
@@ -24,22 +23,24 @@ export class JsonSplitter {
   #isInString = false;
   #isEscaped = false;
 
-  /** Longer values are refused, so that nobody fills the memory. */
+  /** Values longer than `maxLength` are rejected, so that a client cannot exhaust the memory. */
   constructor(maxLength: number) {
     this.#maxLength = maxLength;
   }
 
-  /** Characters of the value that has begun. */
+  /** The length of the current value so far. */
   get length(): number {
     return this.#length;
   }
 
-  /** In how many strings it is held. */
+  /** The number of strings that hold the current value. */
   get partCount(): number {
     return this.#parts.length;
   }
 
-  /** More of the text; the values that are complete now. Fault: a value is too long, or has too many parts. */
+  /**
+   * Adds a piece of text and yields the values that it completes. Fault: a value is too long, or has too many elements.
+   */
   *push(piece: string): Generator<string> {
     let start = 0;
     for (let position = 0; position < piece.length; position++) {
@@ -67,12 +68,18 @@ export class JsonSplitter {
     }
   }
 
-  /** What is left at the end of the text: a value that only its end could end, such as a number, or half of one. */
+  /**
+   * Returns the buffered text. At the end of the input, this is either an unterminated value, such as a number, or a
+   * truncated one.
+   */
   rest(): string {
     return this.#parts.join("").trim();
   }
 
-  /** Objects and lists end with their bracket, strings with their quote; what begins otherwise ends before a space. */
+  /**
+   * Consumes a character, and returns the end position if it completes a value. Objects and arrays end at their closing
+   * bracket, strings at their closing quote, and other values before whitespace.
+   */
   #endAt(character: string, position: number): number | undefined {
     if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false;
@@ -101,7 +108,10 @@ export class JsonSplitter {
   }
 }
 
-/** Where the next character stands that matters within a string, or else the last one. Values are megabytes of base64. */
+/**
+ * Returns the position of the next quote or backslash, or of the last character if there is none. This is a fast path
+ * for values with megabytes of base64.
+ */
 function findQuoteOrEscape(piece: string, from: number): number {
   QUOTE_OR_ESCAPE.lastIndex = from;
   return (QUOTE_OR_ESCAPE.test(piece) ? QUOTE_OR_ESCAPE.lastIndex : piece.length) - 1;

@@ -9,7 +9,7 @@ import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import type { JsonJob, JsonResult } from "./json-thread.ts";
 
 const port = must(parentPort ?? undefined, "this file is run as a worker");
-/** The types of all methods that the gateway has. */
+/** The message types of all methods that the gateway serves. */
 const types = createRegistry(file_rpc, file_v3lock, file_v3election);
 
 port.on("message", (job: JsonJob) => {

@@ -10,16 +10,16 @@ const WORKER_FILE = new URL(
   import.meta.url,
 );
 
-/** A message to be translated: JSON if it is a text, else its bytes, which may be gone afterwards. */
+/** A message to convert. A string is JSON. Bytes are protobuf, and their buffer may be transferred to the worker. */
 export interface JsonJob {
   readonly typeName: string;
   readonly content: string | Uint8Array;
 }
 
-/** It in the other form, or why there is none. */
+/** The converted message, or the reason why the conversion failed. */
 export type JsonResult = { readonly content: string | Uint8Array } | { readonly failure: string };
 
-/** Whom a job is for. */
+/** The call that a job belongs to. */
 export interface JsonJobContext {
   readonly isCancelled: boolean;
 }
@@ -28,20 +28,22 @@ interface QueuedJob {
   readonly context: JsonJobContext | undefined;
   readonly job: JsonJob;
   readonly completion: PromiseWithResolvers<JsonResult>;
-  /** Whose is the earliest is next. */
+  /** The job with the earliest due time runs next. */
   readonly dueMs: number;
 }
 
-/** How long a job may have to wait for others, for each byte or character: about fifty times as long as it takes itself. */
+/**
+ * How far each byte or character postpones a job's due time. This is about fifty times as long as its conversion takes.
+ */
 const DELAY_PER_BYTE_MS = 1 / 1000;
 
-/** Each time so many bytes have been queued, the jobs of clients that have gone are thrown out. */
+/** The jobs of canceled calls are removed each time this many bytes have been queued. */
 const SWEEP_BYTES = 16 * 1024 * 1024;
 
 /**
- * Translates large messages from and to JSON in a thread of its own, one after the other: 8 MB of JSON may take seconds. Who has
- * little to translate does not wait for all who have much, and nobody waits for ever. The thread starts when it is needed and
- * does not keep the process alive.
+ * Converts large messages to and from JSON in a worker thread, one at a time, because 8 MB of JSON can take seconds.
+ * Small jobs can overtake large ones, but no job starves. The thread starts on demand and does not keep the process
+ * alive.
  */
 export class JsonThread {
   #worker: Worker | undefined;
@@ -49,7 +51,7 @@ export class JsonThread {
   #current: QueuedJob | undefined;
   #unsweptBytes = 0;
 
-  /** Fault: canceled, possibly, if the asker leaves while the job waits. */
+  /** Queues a conversion. It may reject with the fault `canceled` if the call is canceled while the job is queued. */
   convert(job: JsonJob, context?: JsonJobContext): Promise<JsonResult> {
     const completion = Promise.withResolvers<JsonResult>();
     this.#waiting.push({ job, context, completion, dueMs: performance.now() + job.content.length * DELAY_PER_BYTE_MS });
@@ -75,7 +77,7 @@ export class JsonThread {
     if (!this.#current) return;
     this.#worker ??= this.#start();
     const { content } = this.#current.job;
-    // To copy some hundred megabytes would hold up everybody else.
+    // Transfer the buffer if possible. Copying hundreds of megabytes would block the event loop.
     const canTransfer =
       typeof content !== "string" && (content.byteLength === content.buffer.byteLength || isBorrowedBuffer(content));
     this.#worker.postMessage(this.#current.job, canTransfer ? [content.buffer as ArrayBuffer] : []);
@@ -87,7 +89,7 @@ export class JsonThread {
     worker.on("message", (result: JsonResult) => {
       this.#finishCurrent().resolve(result);
     });
-    // It has run out of memory: whoever asked for that hears of it, and the next one gets another thread.
+    // The worker ran out of memory. The current job fails, and the next job starts a new worker.
     worker.on("error", (error) => {
       this.#worker = undefined;
       this.#finishCurrent().reject(error);
@@ -95,7 +97,7 @@ export class JsonThread {
     return worker;
   }
 
-  /** The job at hand is done, and the next one begins. */
+  /** Removes the current job and starts the next one. Returns the removed job's promise, for the caller to settle. */
   #finishCurrent(): PromiseWithResolvers<JsonResult> {
     const { completion } = must(this.#current, "a result belongs to a pending request");
     this.#current = undefined;

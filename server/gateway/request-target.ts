@@ -1,10 +1,13 @@
 import type { HttpHandler } from "./access-control.ts";
 
 const INVALID_ESCAPE = /%(?![\da-f]{2})/i;
-/** Letters, digits and the like that are escaped without need. */
+/** Percent-escapes of unreserved characters, such as letters and digits. */
 const NEEDLESS_ESCAPE = /%(?:2[de]|3\d|[46][1-9a-f]|[57][\da]|5f|7e)/gi;
 
-/** Reads what a request is for as Go's server does: the proxy form and needless escapes are taken off its URL. */
+/**
+ * Normalizes the request target as Go's server does. It removes the scheme and host of an absolute URL, and decodes
+ * unnecessary escapes.
+ */
 export function withNormalizedTarget(next: HttpHandler): HttpHandler {
   return async (request, response) => {
     const { url = "/" } = request;
@@ -20,7 +23,7 @@ export function withNormalizedTarget(next: HttpHandler): HttpHandler {
   };
 }
 
-/** Sends whoever asks for a path with `//`, `.` or `..` in it to the one that it means, as Go's ServeMux does. */
+/** Redirects a path that contains `//`, `.` or `..` to its canonical form, as Go's ServeMux does. */
 export function withCleanPathRedirect(next: HttpHandler): HttpHandler {
   return async (request, response) => {
     const { url = "/" } = request;
@@ -36,7 +39,7 @@ function pathOf(url: string): string {
   return url.split("?", 1)[0] ?? "";
 }
 
-/** Without empty parts and ways up; a slash at the end stays. */
+/** Removes empty segments and resolves `.` and `..`. A trailing slash is preserved. */
 function cleanPath(path: string): string {
   const parts: string[] = [];
   for (const part of path.split("/")) {

@@ -2,18 +2,21 @@ import type { BoundMethod } from "../rpc/service.ts";
 import { responseToJson } from "./json-codec.ts";
 import type { JsonJobContext } from "./json-thread.ts";
 
-/** Whoever takes the lines. */
+/** The destination of the lines. */
 interface LineSink {
   readonly send: (line: string) => boolean;
   readonly drained: () => Promise<void>;
 }
 
-/** The answers of a stream as lines of JSON, in their order, though large ones are translated elsewhere meanwhile. */
+/**
+ * Sends a stream's responses as lines of JSON. It preserves their order, even though large ones are converted in a
+ * worker thread.
+ */
 export class ResponseLines {
   readonly #method: BoundMethod;
   readonly #sink: LineSink;
   readonly #context: JsonJobContext | undefined;
-  /** Resolves when the last answer that had to wait is on its way; undefined: none waits. */
+  /** Resolves when the last delayed response has been sent. Undefined if none is pending. */
   #lastSend: Promise<void> | undefined;
 
   constructor(method: BoundMethod, sink: LineSink, context?: JsonJobContext) {
@@ -22,13 +25,13 @@ export class ResponseLines {
     this.#sink = sink;
   }
 
-  /** False: wait for `drained` before the next one. */
+  /** Sends a response. Returns false if the caller should wait for `drained` before sending the next one. */
   send(message: unknown): boolean {
     const json = responseToJson(this.#method, message, this.#context);
     if (typeof json === "string" && !this.#lastSend) return this.#sink.send(resultLine(json));
     const lastSend = this.#sendAfter(this.#lastSend, json);
     this.#lastSend = lastSend;
-    // Whoever waits for the end hears of a failure.
+    // A failure is ignored here, because `drained` reports it.
     lastSend.then(
       () => {
         if (this.#lastSend === lastSend) this.#lastSend = undefined;

@@ -2,18 +2,24 @@ import type { CallMemory } from "../memory/call-memory.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { JsonSplitter } from "./json-splitter.ts";
 
-/** JSON costs up to this much more than the message that it says: base64, names, numbers as text. */
+/**
+ * JSON can be up to this many times larger than the protobuf message, because of base64, field names and numbers as
+ * text.
+ */
 const JSON_OVERHEAD = 4;
-/** Pieces from this length on wait for their turn: hundreds of connections may bring megabytes each at once. */
+/**
+ * Pieces of at least this length wait for a time slice, because hundreds of connections may each deliver megabytes at
+ * once.
+ */
 const MIN_QUEUED_LENGTH = 4 * 1024;
-/** Characters that are looked at in one turn. A WebSocket's message is one piece, however long it is. */
+/** The characters that are scanned in one time slice. A WebSocket message arrives as one piece, however long it is. */
 const SLICE_LENGTH = 16 * 1024;
-/** What a string takes besides its characters. */
+/** The memory that a string uses in addition to its characters. */
 const STRING_OVERHEAD_BYTES = 64;
 
 /**
- * The JSON values in a text that arrives in pieces. The most that was held at a time stays counted: loops hold on to their last piece
- * and value, and a part of a string keeps all of it. Fault: one of them is too long.
+ * Yields the JSON values in a text that arrives in pieces. The peak memory stays charged, because loops keep their last
+ * piece and value alive, and a substring keeps its whole string alive. Fault: a value is too long.
  */
 export async function* splitJsonStream(
   pieces: AsyncIterable<string>,
@@ -24,7 +30,7 @@ export async function* splitJsonStream(
   let chargedBytes = 0;
   let characterBytes = 1;
   for await (const piece of pieces) {
-    // One character beyond ASCII may make V8 keep all of a string in two bytes each.
+    // A single non-ASCII character can make V8 store the whole string with two bytes per character.
     if (characterBytes === 1 && Buffer.byteLength(piece) > piece.length) characterBytes = 2;
     const heldBytes = (splitter.length + piece.length) * characterBytes + splitter.partCount * STRING_OVERHEAD_BYTES;
     memory.keep(Math.max(0, heldBytes - chargedBytes));

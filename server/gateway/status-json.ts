@@ -1,6 +1,6 @@
 import { Code, type Status } from "../rpc/status.ts";
 
-/** The HTTP status for how an RPC ended, as grpc-gateway has it. */
+/** The HTTP status for each gRPC code, as in grpc-gateway. */
 const HTTP_STATUS = {
   [Code.OK]: 200,
   [Code.CANCELED]: 499,
@@ -25,7 +25,7 @@ export function httpStatusOf({ code }: Status): number {
   return HTTP_STATUS[code];
 }
 
-/** google.rpc.Status in JSON; there are never details. */
+/** Formats a google.rpc.Status as JSON. The `details` field is never set. */
 export function statusJson({ code, message }: Status): string {
   return JSON.stringify({ code, message });
 }

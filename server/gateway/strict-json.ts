@@ -1,16 +1,20 @@
 import { ScalarType, type DescField, type DescMessage, type JsonValue } from "@bufbuild/protobuf";
 
-/** Objects and lists within each other. The deepest transaction that etcd's default limit of operations admits has under 400. */
+/**
+ * The maximum nesting of objects and arrays. The deepest transaction within etcd's default operation limit needs fewer
+ * than 400 levels.
+ */
 const MAX_NESTING = 1500;
-/** A number as JSON writes it; a 64-bit integer may stand in a text. */
+/** The syntax of a JSON number. A 64-bit integer may also be given as a string with this syntax. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 const STANDARD_BASE64 = /^[A-Za-z0-9+/\r\n]*(?:={1,2}[\r\n]*)?$/;
 const URL_SAFE_BASE64 = /^[\w\r\n-]*(?:={1,2}[\r\n]*)?$/;
 const BIG_INTEGERS: ReadonlySet<ScalarType> = new Set([ScalarType.INT64, ScalarType.UINT64]);
 
 /**
- * Throws for a valid JSON text that nests too deeply for the recursive decoders that follow, or that has a name twice in one object,
- * also if once as in the .proto file and once in camel case. etcd's gateway (protobuf's JSON mapping in Go) refuses both.
+ * Throws if a valid JSON text nests too deeply for the recursive decoders that follow, or repeats a name within an
+ * object. The .proto name and the camel-case name of a field count as the same name. etcd's gateway (protobuf's JSON
+ * mapping in Go) rejects both cases.
  */
 export function checkStructure(text: string): void {
   const open: (Set<string> | undefined)[] = [];
@@ -27,7 +31,10 @@ export function checkStructure(text: string): void {
   }
 }
 
-/** The position after the string that begins at `start`. A regular expression would need stack for every character or escape. */
+/**
+ * Returns the position after the string that begins at `start`. A regular expression would use stack space for every
+ * character or escape.
+ */
 function stringEnd(text: string, start: number): number {
   for (let quote = text.indexOf('"', start + 1); quote >= 0; quote = text.indexOf('"', quote + 1)) {
     let backslashes = 0;
@@ -43,7 +50,10 @@ function addName(names: Set<string> | undefined, quoted: string): void {
   names?.add(name);
 }
 
-/** Throws for values that etcd's gateway refuses and our decoder would misread: bytes that are not base64, and texts that are no number. */
+/**
+ * Throws for values that etcd's gateway rejects and that our decoder would misread: bytes that are not base64, and
+ * 64-bit integers given as strings that are not numbers.
+ */
 export function checkMessage(type: DescMessage, json: JsonValue): void {
   if (typeof json !== "object" || json === null || Array.isArray(json)) return;
   for (const field of type.fields) {
@@ -60,7 +70,7 @@ function checkValue(field: DescField, value: JsonValue): void {
   if (!isValid) throw new Error(`invalid value for ${ScalarType[field.scalar].toLowerCase()} field ${field.name}`);
 }
 
-/** With the padding that its length needs, or with none. */
+/** Checks for base64 that has either the correct padding or none. */
 function isBase64(text: string): boolean {
   return (
     (/[-_]/.test(text) ? URL_SAFE_BASE64 : STANDARD_BASE64).test(text) && (text.length % 4 === 0 || !text.includes("="))

@@ -7,15 +7,15 @@ const MAX_CONTROL_BYTES = 125;
 const FIN = 0x80;
 const RESERVED = 0x70;
 const MASKED = 0x80;
-/** Where the length stands, or how much more of it there is. */
+/** The first two bytes hold the payload length, or indicate the size of the extended length field. */
 const MIN_FRAME_BYTES = 2;
 
-/** What a client says with one message. */
+/** A message from the client. */
 export type WebSocketMessage =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "ping"; readonly payload: Buffer }
   | { readonly kind: "close" }
-  /** Against the rules, or too long: the connection has to end. */
+  /** A protocol violation or an oversized message. The connection must be closed. */
   | { readonly kind: "broken" };
 
 interface Frame {
@@ -25,14 +25,14 @@ interface Frame {
   readonly end: number;
 }
 
-/** Puts messages together from the bytes that a client sends. */
+/** Reassembles WebSocket messages from the bytes that a client sends. */
 export class FrameReader {
   readonly #maxMessageBytes: number;
-  /** What has come and not been read; put together once the frame that it begins with is whole. */
+  /** Unparsed input. The chunks are concatenated once the first frame is complete. */
   #chunks: Buffer[] = [];
   #length = 0;
   #neededBytes = MIN_FRAME_BYTES;
-  /** Of a message in several frames. */
+  /** The payload so far of a fragmented message. */
   #fragments: Buffer | undefined;
   #fragmentBytes = 0;
 
@@ -40,7 +40,7 @@ export class FrameReader {
     this.#maxMessageBytes = maxMessageBytes;
   }
 
-  /** What has come, and is no whole message yet. */
+  /** The buffered bytes that do not form a complete message yet. */
   get heldBytes(): number {
     return this.#length + (this.#fragments ? this.#fragmentBytes : 0);
   }
@@ -92,7 +92,7 @@ export class FrameReader {
     if (!this.#fragments) return { kind: "broken" };
     const length = this.#fragmentBytes + payload.length;
     if (length > this.#maxMessageBytes) return { kind: "broken" };
-    // In one buffer: a part of one byte would take a hundred by itself.
+    // Use one buffer, because a one-byte fragment in its own buffer would take a hundred bytes.
     if (length > this.#fragments.length)
       this.#fragments = Buffer.concat([this.#fragments], length + this.#fragmentBytes);
     this.#fragmentBytes += payload.copy(this.#fragments, this.#fragmentBytes);
@@ -103,7 +103,7 @@ export class FrameReader {
   }
 }
 
-/** A whole frame as servers send them. */
+/** Encodes a final, unmasked frame, as a server sends it. */
 export function encodeFrame(opcode: Opcode, payload: Buffer): Buffer {
   const { length } = payload;
   const header = Buffer.alloc(length < 126 ? 2 : length < 65_536 ? 4 : 10);
@@ -119,7 +119,9 @@ export function encodeFrame(opcode: Opcode, payload: Buffer): Buffer {
   return Buffer.concat([header, payload]);
 }
 
-/** The frame that bytes begin with; a number: so many bytes have to be there first. */
+/**
+ * Parses the frame at the start of `bytes`. If it is incomplete, returns the total number of bytes needed to continue.
+ */
 function readFrame(bytes: Buffer, maxBytes: number): Frame | number | "broken" {
   if (bytes.length < 2) return MIN_FRAME_BYTES;
   const [first = 0, second = 0] = bytes;
@@ -127,7 +129,7 @@ function readFrame(bytes: Buffer, maxBytes: number): Frame | number | "broken" {
   const isFinal = (first & FIN) !== 0;
   const shortLength = second & 0x7f;
   const isControl = opcode >= Opcode.Close;
-  // Clients have to mask; extensions have not been agreed on.
+  // Clients must mask their frames. The reserved bits must be zero, because no extension was negotiated.
   if ((second & MASKED) === 0 || (first & RESERVED) !== 0) return "broken";
   if (isControl && (!isFinal || shortLength > MAX_CONTROL_BYTES)) return "broken";
   const lengthBytes = shortLength === 126 ? 2 : shortLength === 127 ? 8 : 0;
@@ -142,7 +144,7 @@ function readFrame(bytes: Buffer, maxBytes: number): Frame | number | "broken" {
   return { isFinal, opcode, payload, end: start + length };
 }
 
-/** A copy without the mask (RFC 6455, 5.3). Four bytes at a time: a frame may have megabytes. */
+/** Returns an unmasked copy (RFC 6455, 5.3). It processes four bytes at a time, because a frame can hold megabytes. */
 function unmask(masked: Buffer, mask: Buffer): Buffer {
   const payload = Buffer.from(masked);
   const words = new DataView(payload.buffer, payload.byteOffset, payload.length);

@@ -3,32 +3,32 @@ import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { Readable, type Duplex } from "node:stream";
 import { FrameReader, encodeFrame, Opcode } from "./websocket-frame.ts";
 
-/** RFC 6455, 1.3: what proves that the server has understood the handshake. */
+/** The constant with which a server proves that it understood the handshake (RFC 6455, 1.3). */
 const HANDSHAKE_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const NORMAL_CLOSURE = 1000;
 const PROTOCOL_ERROR = 1002;
 
-/** One WebSocket: texts in, texts out. */
+/** A WebSocket connection that exchanges text messages. */
 export interface WebSocketConnection {
-  /** What the client sends, each text followed by a line's end. */
+  /** The client's messages, each followed by a newline. */
   readonly texts: AsyncIterable<string>;
-  /** Queues a text; false: wait for `drained`. */
+  /** Queues a message. Returns false if the caller should wait for `drained`. */
   send(text: string): boolean;
   drained(): Promise<void>;
-  /** Says goodbye and ends the connection. */
+  /** Sends a close frame and closes the connection. */
   close(): void;
-  /** Runs once when the client has gone. */
+  /** Registers a callback that runs once when the connection has closed. */
   onClose(run: () => void): void;
 }
 
 export interface WebSocketOptions {
-  /** A longer message ends the connection. */
+  /** A larger message closes the connection. */
   readonly maxMessageBytes: number;
-  /** So many bytes were read that are in no text: pings, pongs and the heads of frames. */
+  /** Reports received bytes that are not part of any message text: pings, pongs and frame headers. */
   readonly onOverhead: (bytes: number) => void;
 }
 
-/** Answers the handshake; undefined if it is none. */
+/** Completes the WebSocket handshake. Returns undefined if the request is not a valid handshake. */
 export function acceptWebSocket(
   request: IncomingMessage,
   socket: Duplex,
@@ -40,13 +40,16 @@ export function acceptWebSocket(
   const accept = createHash("sha1").update(`${key}${HANDSHAKE_GUID}`).digest("base64");
   const lines = ["HTTP/1.1 101 Switching Protocols", "Upgrade: websocket", "Connection: Upgrade"];
   lines.push(`Sec-WebSocket-Accept: ${accept}`);
-  // Browsers cannot set headers, so a token comes as a protocol; the client wants to hear it again.
+  // Browsers cannot set headers, so they send the token as a subprotocol. The client expects the server to confirm that
+  // subprotocol.
   if (request.headers["sec-websocket-protocol"]?.startsWith("Bearer")) lines.push("Sec-WebSocket-Protocol: Bearer");
   socket.write(`${lines.join("\r\n")}\r\n\r\n`);
   return new Connection(socket, head, options);
 }
 
-/** What a method may know of the request: where it comes from, and a token from the protocol or the cookie. */
+/**
+ * Returns the headers that a method may see: the origin, the referer, and a token from the cookie or the subprotocol.
+ */
 export function webSocketCallHeaders({ headers }: IncomingMessage): IncomingHttpHeaders {
   const { origin, referer, cookie = "", "sec-websocket-protocol": protocol } = headers;
   const [, fromProtocol] = /Bearer,(.*)$/.exec(protocol ?? "") ?? [];
@@ -65,7 +68,7 @@ class Connection implements WebSocketConnection {
   readonly #frames: FrameReader;
   readonly #onOverhead: WebSocketOptions["onOverhead"];
   #isClosed = false;
-  /** The method has not taken yet what has come. */
+  /** Whether the method has fallen behind in reading the received messages. */
   #isFull = false;
 
   constructor(socket: Duplex, head: Buffer, { maxMessageBytes, onOverhead }: WebSocketOptions) {
@@ -77,7 +80,8 @@ class Connection implements WebSocketConnection {
       this.#updateBackpressure();
     };
     this.texts = new Readable({ objectMode: true, read: resumeReading });
-    // The method wants no more texts. They are dropped from now on: pings and the client's hang-up come behind them.
+    // The method has stopped reading. Keep reading the socket and drop further messages, so that pings and the client's
+    // disconnect are still seen.
     this.texts.once("close", resumeReading);
     socket.on("drain", () => {
       this.#updateBackpressure();
@@ -91,7 +95,7 @@ class Connection implements WebSocketConnection {
     socket.once("close", () => {
       this.texts.push(null);
     });
-    // A GET that came before it may have left the socket able to stay half open.
+    // An earlier GET on this connection may have enabled `allowHalfOpen`.
     socket.once("end", () => this.close());
     if (head.length > 0) this.#onData(head);
   }
@@ -129,7 +133,7 @@ class Connection implements WebSocketConnection {
     else this.#socket.once("close", run);
   }
 
-  /** Who does not take the answers to its pings is not read any further either. */
+  /** Pauses the socket while the method is behind or the client is not reading its output, such as pongs. */
   #updateBackpressure(): void {
     if (this.#isFull || this.#socket.writableNeedDrain) this.#socket.pause();
     else this.#socket.resume();

@@ -4,10 +4,16 @@ import { Code, type Status } from "../rpc/status.ts";
 import { parseTimeoutMs } from "../rpc/timeout-header.ts";
 
 const GRPC_CONTENT_TYPE = "application/grpc";
-/** Characters of a header that a refusal repeats: one byte on the wire may name thousands. */
+/**
+ * The most characters of a header that an error message quotes. With HPACK, one byte on the wire can stand for
+ * thousands.
+ */
 const MAX_QUOTED_LENGTH = 256;
 
-/** Whether a request is a call; what follows the type names a codec, of which there is one. */
+/**
+ * Checks whether a request is a gRPC call. A suffix of the content type names a codec, and is ignored because there is
+ * only one.
+ */
 export function isGrpcRequest(headers: RequestHeaders): boolean {
   const type = headers.get("content-type") ?? "";
   return (
@@ -18,12 +24,12 @@ export function isGrpcRequest(headers: RequestHeaders): boolean {
   );
 }
 
-/** What a client asks for, or why that is refused, in grpc-go's words and with its HTTP status. */
+/** The method that a client requests, or a refusal with grpc-go's message and HTTP status. */
 export type CallRequest =
   | { readonly method: BoundMethod; readonly timeoutMs: number | undefined }
   | { readonly refusal: Status; readonly httpStatus: number };
 
-/** The methods that there are to call. */
+/** The gRPC methods that a server offers, by path. */
 export class CallTable {
   readonly #methods: ReadonlyMap<string, BoundMethod>;
   readonly #services: ReadonlySet<string>;
@@ -33,12 +39,15 @@ export class CallTable {
     this.#services = new Set(methods.map(({ service }) => service));
   }
 
-  /** Whether this port serves plain HTTP alone. */
+  /** Whether there are no methods, which means that the port serves only plain HTTP. */
   get isEmpty(): boolean {
     return this.#methods.size === 0;
   }
 
-  /** Reads what matters of a call's headers, as grpc-go does (internal/transport/http2_server.go, `operateHeaders`). */
+  /**
+   * Validates a call's headers and finds its method, as grpc-go does (internal/transport/http2_server.go,
+   * `operateHeaders`).
+   */
   parseRequest(headers: RequestHeaders): CallRequest {
     const verb = headers.get(":method") ?? "";
     if (verb !== "POST") {
@@ -64,7 +73,7 @@ export class CallTable {
   }
 }
 
-/** What grpc-go says of a path that names no method. */
+/** Returns grpc-go's error message for a path that matches no method. */
 export function unknownMethodText(path: string, services: ReadonlySet<string>): string {
   const name = path.startsWith("/") ? path.slice(1) : path;
   const slashIndex = name.lastIndexOf("/");

@@ -6,12 +6,15 @@ import { Code, type Status } from "../rpc/status.ts";
 const CONTENT_TYPE = frequentField("content-type", "application/grpc");
 const OK = frequentField("grpc-status", "0");
 
-/** What each answer begins with. */
+/** The headers that start every response. */
 export const RESPONSE_HEADERS: readonly HeaderField[] = frequentFields(headerField(":status", "200"), CONTENT_TYPE);
-/** What a call ends with that has gone well. */
+/** The trailers of a successful call. */
 const OK_TRAILERS: readonly HeaderField[] = frequentFields(OK);
 
-/** Characters of a status that are sent: it may quote a request, and clients take few kilobytes of trailers. */
+/**
+ * The longest status message that is sent. A message may quote the request, and clients accept only a few kilobytes of
+ * trailers.
+ */
 const MAX_MESSAGE_LENGTH = 4096;
 
 const utf8 = new TextEncoder();
@@ -25,12 +28,12 @@ export function trailersOf({ code, message }: Status): readonly HeaderField[] {
   ];
 }
 
-/** A whole answer that says nothing but how the call has ended. */
+/** Builds a Trailers-Only response, which carries a call's status and no messages. */
 export function trailersOnlyResponse(status: Status, httpStatus = 200): readonly HeaderField[] {
   return [headerField(":status", String(httpStatus)), CONTENT_TYPE, ...trailersOf(status)];
 }
 
-/** gRPC's percent-encoding: printable ASCII but the percent sign stays as it is. */
+/** Applies gRPC's percent-encoding. Printable ASCII other than the percent sign is left unchanged. */
 function percentEncode(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   return Array.from(byteString(utf8.encode(message)), (character) =>

@@ -1,14 +1,14 @@
 import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import type { HandledSession } from "./request-handler.ts";
 
-/** Where a call comes from. */
+/** The client connection that a call arrived on. */
 export interface Caller {
   readonly session: HandledSession;
   readonly options: GrpcServerOptions;
-  /** The address of its host. */
+  /** The client's IP address. */
   readonly host: string;
-  /** Its address and port, for the log. */
+  /** The client's address and port, for the log. */
   readonly remote: string;
-  /** The common name in the certificate that the client has shown; undefined: it has shown none. */
+  /** Returns the common name in the client's certificate, or undefined if it presented none. */
   peerCommonName(): string | undefined;
 }

@@ -1,18 +1,18 @@
 import type { Socket } from "node:net";
 import { underlyingSocket } from "./underlying-socket.ts";
 
-/** The connections that the callers of some ports may have at a time; more are hung up on. */
+/** Limits the number of concurrent connections to a group of ports. Excess connections are closed. */
 export class ConnectionLimiter {
   readonly max: number;
   readonly #onFull: () => void;
-  /** Where somebody is preferred: the others, in the order in which they came. */
+  /** The connections that are not trusted yet, oldest first. Set only with `prefersTrusted`. */
   readonly #untrusted: Set<Socket> | undefined;
   #open = 0;
   #isFull = false;
 
   /**
-   * `onFull` runs when the first of many is turned away. With `prefersTrusted` that is not the one who comes, but whoever has
-   * been there longest without `trust`: silent strangers keep nobody out.
+   * `onFull` runs for the first of a series of rejected connections. With `prefersTrusted`, the limiter closes the
+   * oldest untrusted connection instead of the new one, so that idle unauthenticated clients cannot lock others out.
    */
   constructor(max: number, onFull: () => void, { prefersTrusted = false } = {}) {
     this.max = max;
@@ -20,7 +20,7 @@ export class ConnectionLimiter {
     if (prefersTrusted) this.#untrusted = new Set();
   }
 
-  /** Whether there was room; it is given back when the connection is closed. */
+  /** Reserves a slot for a connection until it closes. Returns false if no slot is available. */
   admit(socket: Socket): boolean {
     if (this.#open >= this.max) {
       if (!this.#isFull) this.#onFull();
@@ -37,7 +37,7 @@ export class ConnectionLimiter {
     return true;
   }
 
-  /** Who is on the other side has shown that it belongs here. */
+  /** Marks a connection as trusted, so that it is never evicted. */
   trust(socket: Socket): void {
     this.#untrusted?.delete(underlyingSocket(socket));
   }

@@ -3,18 +3,24 @@ import { TLSSocket } from "node:tls";
 import { bufferedInput } from "../ports/buffered-input.ts";
 import { after } from "../timers/after.ts";
 
-/** How long a client may take to say which protocol it speaks: some connect before they have a request (etcd's ReadHeaderTimeout). */
+/**
+ * How long a client may take to send its first bytes (etcd's ReadHeaderTimeout). Some clients connect before they have
+ * a request.
+ */
 const FIRST_BYTES_TIMEOUT_MS = 5 * 60 * 1000;
 
-/** Of a caller that ended a fresh TLS connection; members that refuse a certificate's names do, having no alert to send. */
+/**
+ * The error message for a client that closes a new TLS connection. Members do this when they reject the names in a
+ * certificate, because they cannot send an alert.
+ */
 export const TLS_CLOSED_MESSAGE =
   "the connection was closed during or right after the TLS handshake without any data; " +
   'from a member, this is equivalent to "remote error: tls: bad certificate" and means ' +
   "that it does not accept this server's certificate";
 
 /**
- * What a connection says first, as much of it as is enough, which is put back. Undefined: it ended or said nothing for too long.
- * Rejects if the connection fails, or if TLS was agreed on and then not used.
+ * Reads a connection's first bytes until `isEnough` accepts them, and then puts them back. Resolves to undefined if the
+ * connection closes or times out. Rejects if the connection fails, or if a TLS connection closes before sending them.
  */
 export function peekFirstBytes(
   socket: Socket,

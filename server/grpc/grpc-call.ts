@@ -14,15 +14,15 @@ import { messagePrefix } from "./message-reader.ts";
 import type { Caller } from "./caller.ts";
 import type { HandledStream } from "./request-handler.ts";
 
-/** What etcd's clients say of themselves in the metadata of every call. */
+/** The metadata key under which etcd clients send their API version with every call. */
 const CLIENT_VERSION_KEY = "client-api-version";
 
-/** What may wait for a client before its small answers count as well. */
+/** Once a connection has more unsent bytes than this, even its small responses are charged to the memory budget. */
 const MAX_UNCOUNTED_BYTES = 256 * 1024;
 
 const DEADLINE_EXCEEDED_STATUS: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
 
-/** A request that is a call, and where it came from. */
+/** A gRPC request and the connection that it arrived on. */
 export interface IncomingCall {
   readonly caller: Caller;
   readonly stream: HandledStream;
@@ -30,18 +30,21 @@ export interface IncomingCall {
   readonly timeoutMs: number | undefined;
 }
 
-/** What unary calls and streams have in common: who calls, until when, and how it ends. */
+/**
+ * The base class of unary and streaming calls. It handles the caller's identity, the deadline, cancellation and the
+ * final status.
+ */
 export abstract class GrpcCall implements CallContext, ResponseConsumer {
   readonly copies = 1;
   readonly memory: CallAccount;
   isCancelled = false;
   protected readonly caller: Caller;
   protected readonly stream: HandledStream;
-  /** Only a unary call has one, from its request until its end. */
+  /** Set only for a unary call, from the arrival of its request until it ends. */
   protected record: CallRecord | undefined;
   readonly #headers: RequestHeaders;
   readonly #deadline: RunningTimer | undefined;
-  /** When the handler began; undefined: it has not. */
+  /** When the handler started, or undefined if it has not. */
   #startMs: number | undefined;
   #onCancelled: (() => void)[] | undefined;
   #hasSentHeaders = false;
@@ -51,7 +54,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
 
   protected abstract readonly method: BoundMethod;
 
-  /** `ownBytes`: what a call of its kind takes while it is open. */
+  /** `ownBytes` is the fixed memory cost of an open call of this kind. */
   constructor({ caller, stream, headers, timeoutMs }: IncomingCall, ownBytes: number) {
     this.memory = caller.session.openCall(ownBytes + headers.size);
     this.caller = caller;
@@ -105,7 +108,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     if (this.stream.isResponseEnded) this.#finish();
   }
 
-  /** The client is gone, or does not want the answer any more. */
+  /** Cancels the call, typically because the client has disconnected or reset the stream. */
   onReset(): void {
     this.#finish();
     if (this.isCancelled) return;
@@ -116,20 +119,23 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     for (const run of callbacks) run();
   }
 
-  /** Messages that still wait for their turns are not wanted. Once the call is over nobody would count them. */
+  /**
+   * Discards request messages that are still queued, because no account would cover their memory once the call has
+   * finished.
+   */
   protected abstract dropInput(): void;
 
   #finish(): void {
     this.#isFinished = true;
     this.dropInput();
-    // A call that is broken off stays in memory until its last answers have left.
+    // An aborted call stays in memory until its last responses have been sent.
     if (this.stream.waitingBytes === 0) this.memory.close();
     const callbacks = this.#onFinished ?? [];
     this.#onFinished = undefined;
     for (const run of callbacks) run();
   }
 
-  /** A request from its bytes; undefined: there is none in them, and the call has ended. */
+  /** Decodes a request. If that fails, ends the call and returns undefined. */
   protected decode(bytes: Uint8Array): unknown {
     this.caller.options.onReceived?.(this.method, bytes.length);
     try {
@@ -140,7 +146,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     }
   }
 
-  /** Ends the call with what decoding its request has thrown. */
+  /** Ends the call with the status for a decoding error. */
   protected failDecoding(error: unknown): void {
     const isInvalidUtf8 = (error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA";
     const reason = isInvalidUtf8
@@ -150,7 +156,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.cancelWithStatus(statusOf(error) ?? unreadable);
   }
 
-  /** Runs the handler as work of its own: a bug in it, or in what comes of it later, ends this call alone. */
+  /** Runs the handler under the client guard, so that a bug in it or in its asynchronous work ends only this call. */
   protected begin(handle: () => void | Promise<void>): void {
     if (this.isCancelled || this.#isEnded) return;
     this.#startMs = performance.now();
@@ -159,7 +165,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     options.guard.run({ name: this.method.path, fail: () => this.cancelWithStatus(INTERNAL_ERROR_STATUS) }, handle);
   }
 
-  /** Sends a message, unless nobody wants it any more. */
+  /** Sends a message, unless the call has been canceled or has ended. */
   protected sendResponse(message: unknown): void {
     if (this.isCancelled || this.#isEnded || this.memory.isClosed) return;
     const { session, options } = this.caller;
@@ -178,7 +184,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     session.flushSoon();
   }
 
-  /** Ends the call; later ends are passed over. */
+  /** Ends the call with a status. Only the first status counts. */
   protected end(status: Status): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -191,13 +197,13 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     session.flushSoon();
   }
 
-  /** Ends the call while its handler may be at work, which is told that nobody waits any more. */
+  /** Ends the call with a status and cancels its handler, which may still be running. */
   protected cancelWithStatus(status: Status): void {
     this.end(status);
     this.onReset();
   }
 
-  /** Ends the call with what an error means on the wire; one that means nothing is a bug. */
+  /** Ends the call with the gRPC status for an error. An error without a status is reported as a bug. */
   protected fail(error: unknown): void {
     const status = statusOf(error);
     if (!status) this.caller.options.guard.onBug(error);

@@ -21,7 +21,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   readonly options: GrpcServerOptions;
   readonly host: string;
   readonly remote: string;
-  /** Runs a task as this client's work. */
+  /** Runs a task under the client guard, so that a bug in it closes only this connection. */
   readonly guarded: (task: () => void) => void;
   readonly #calls: CallTable;
   #commonName: string | undefined;
@@ -35,7 +35,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     accounts: SocketAccounts,
   ) {
     this.options = options;
-    // A socket that is closed does not know it any more.
+    // Read the address now, because a closed socket does not provide it.
     this.host = socket.remoteAddress ?? "";
     this.remote = formatRemoteAddress(socket);
     this.#calls = calls;

@@ -5,32 +5,32 @@ import type { BoundMethod } from "../rpc/service.ts";
 import type { Code } from "../rpc/status.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
-/** How a transport is set up and whom it tells about what. */
+/** The limits and callbacks of a gRPC server. */
 export interface GrpcServerOptions {
-  /** Bytes of the largest request message. */
+  /** The maximum size of a request message. */
   readonly maxReceiveBytes: number;
   readonly maxConcurrentStreams: number;
-  /** A second limit for them, with TLS on a port that also serves HTTP. */
+  /** An additional limit on concurrent streams. It applies to TLS connections on a port that also serves plain HTTP. */
   readonly maxTlsStreams?: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** How far apart a client's pings have to be; undefined: any distance is fine. */
+  /** The minimum interval between a client's pings. Undefined means no limit. */
   readonly minPingIntervalMs?: number;
-  /** Why bytes are no message; the decoder's own words without it. */
+  /** The error text for a request that cannot be decoded. Defaults to the decoder's own message. */
   readonly unreadableText?: string;
-  /** Answers HTTP/2 requests that are no calls; without it they are refused as such. */
+  /** Handles HTTP/2 requests that are not gRPC calls. If it is unset, they are treated as calls and refused. */
   readonly onPlainRequest?: RequestListener;
-  /** Where the memory that clients hold is counted; without it there is no limit. */
+  /** Tracks the memory that clients use. If it is unset, there is no limit. */
   readonly accounts?: SocketAccounts | undefined;
-  /** Told of bugs; each call is work of its own. */
+  /** Reports bugs, and confines each one to the call in which it occurred. */
   readonly guard: ClientGuard;
-  /** `clientVersion` is what the client says of itself, if it does. */
+  /** `clientVersion` is the API version in the client's metadata, if there is one. */
   readonly onCallStart?: (method: BoundMethod, clientVersion: string | undefined) => void;
   readonly onCallEnd?: (method: BoundMethod, code: Code, durationMs: number, record?: CallRecord) => void;
-  /** A request of so many bytes has come. */
+  /** Called when a request message has arrived. */
   readonly onReceived?: (method: BoundMethod, bytes: number) => void;
-  /** A response of so many bytes is on its way: what it was made of is garbage soon. */
+  /** Called when a response message is sent. The objects that it was encoded from will soon be garbage. */
   readonly onSent?: (method: BoundMethod, bytes: number) => void;
-  /** A message is in memory that is not used again. */
+  /** Called with the size of a response buffer that will not be reused. */
   readonly onGarbage?: (bytes: number) => void;
 }

@@ -8,16 +8,19 @@ import { GrpcConnection } from "./grpc-connection.ts";
 import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import { SocketAccounts } from "./socket-accounts.ts";
 
-/** Go's DefaultMaxHeaderBytes, which etcd's port has with TLS. */
+/** Go's DefaultMaxHeaderBytes, which applies to etcd's client port with TLS. */
 const MAX_HEADER_LIST_BYTES = 1024 * 1024;
-/** How far a client may be ahead of a method that reads its requests. */
+/** The flow-control window of a stream: how far a client may send ahead of the method that reads its requests. */
 const STREAM_WINDOW_BYTES = 256 * 1024;
 
-/** Serves bound methods over HTTP/2, on sockets that a listener hands over. */
+/** Serves gRPC methods over HTTP/2, on sockets that a listener provides. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #limits: ConnectionLimits;
-  /** With TLS, one port for calls and HTTP is served by Go's HTTP server in etcd, which judges no pings. */
+  /**
+   * The limits for a TLS port that serves both gRPC and HTTP. etcd serves such a port with Go's HTTP server, which does
+   * not limit pings.
+   */
   readonly #tlsLimits: ConnectionLimits;
   readonly #accounts: SocketAccounts;
   readonly #calls: CallTable;
@@ -63,7 +66,7 @@ export class GrpcServer {
     });
   }
 
-  /** Lets running calls end for at most `graceMs`, then cuts them. */
+  /** Waits up to `graceMs` for running calls to finish, and then closes all connections. */
   async stop(graceMs: number): Promise<void> {
     this.#isStopping = true;
     for (const { session } of this.#connections) session.drain();

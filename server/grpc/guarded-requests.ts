@@ -1,10 +1,13 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { ClientGuard } from "../ports/client-guard.ts";
 
-/** Answers a request of plain HTTP; what it throws is a bug. */
+/** Handles a plain HTTP request. Anything that it throws is treated as a bug. */
 export type HttpResponder = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
-/** How an answer is put on a port: a bug in it is answered 500, and a sender that goes away is nobody's failure. */
+/**
+ * Wraps a handler in the client guard. A bug results in a 500 response. Errors from a client that disconnects are
+ * ignored.
+ */
 export function guardRequests(guard: ClientGuard, respond: HttpResponder): RequestListener {
   return (request, response) => {
     request.on("error", ignore);
@@ -20,7 +23,7 @@ function fail(response: ServerResponse): void {
     return;
   }
   for (const name of response.getHeaderNames()) response.removeHeader(name);
-  // Node's parser may have been thrown out of its way.
+  // The exception may have left Node's parser in an inconsistent state.
   response.setHeader("Connection", "close");
   response.writeHead(500, { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" });
   response.end("Internal Server Error\n");

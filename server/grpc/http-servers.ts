@@ -11,26 +11,33 @@ import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
-/** More are refused: a megabyte of empty headers would take ten times that on the heap, and 100 ms. */
+/**
+ * Requests with more headers are refused. A megabyte of empty headers would use ten times that on the heap and take 100
+ * ms.
+ */
 const MAX_HEADERS = 4096;
 /** A client may take this long to send its headers (etcd's ReadHeaderTimeout). */
 const HEADERS_TIMEOUT_MS = 5 * 60 * 1000;
-/** Go's default for servers of HTTP/2. */
+/** Go's default for HTTP/2 servers. */
 const MAX_CONCURRENT_STREAMS = 250;
 
-/** Both versions of HTTP over one handler; they are handed their connections. */
+/** An HTTP/1.1 and an HTTP/2 server that share one handler. Neither listens: the caller passes connections to them. */
 export interface HttpServers {
   readonly handler: RequestListener;
   readonly http1: HttpServer;
   readonly http2: GrpcServer;
 }
 
-/** Makes a server that is handed its connections look after its timeouts: Node begins with that when a server listens. */
+/**
+ * Starts the timeout checks of a server that does not listen itself. Node starts them only on the "listening" event.
+ */
 export function enableTimeoutChecks(server: HttpServer): void {
   server.emit("listening");
 }
 
-/** Plain HTTP as Go's server takes it: connections may idle for as long as they like, and lines may end in LF alone. */
+/**
+ * Creates plain HTTP servers that behave like Go's: connections may idle indefinitely, and lines may end in a bare LF.
+ */
 export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts?: SocketAccounts): HttpServers {
   const handler = guardRequests(guard, respond);
   const http1 = createServer(
@@ -40,17 +47,17 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
       keepAliveTimeout: 0,
       maxHeaderSize: MAX_HEADER_BYTES,
       insecureHTTPParser: true,
-      // Whoever offers HTTP/2 instead is answered in HTTP/1.1, as Go does.
+      // As in Go, a client that requests an upgrade to HTTP/2 gets an HTTP/1.1 response.
       shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
     },
     serializeRequests(withHalfClose(handler)),
   );
-  // Else Node ends a connection with its input, whatever the socket allows.
+  // Otherwise Node closes a connection when its input ends, regardless of the socket's `allowHalfOpen`.
   Object.assign(http1, { httpAllowHalfOpen: true });
   http1.maxHeadersCount = MAX_HEADERS;
   enableTimeoutChecks(http1);
   http1.prependListener("connection", paceInput);
-  // Without a listener Node's parser reads past the stream, and so past its pace.
+  // Without a `data` listener, Node's parser bypasses the stream, and therefore the pacing.
   http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
   if (accounts) countBuffers(http1, accounts);
   const http2 = new GrpcServer([], {
@@ -66,26 +73,26 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
 }
 
 /**
- * A GET is answered after its client has closed the sending side, as `nc` does in a probe. For any other request that is a hang-up,
- * as in etcd: the call is cancelled.
+ * Lets a GET complete after its client has half-closed the connection, as `nc` does in a probe. For any other method, a
+ * half-close counts as a disconnect and cancels the call, as in etcd.
  */
 function withHalfClose(handler: RequestListener): SerialRequestHandler {
   return (request, response, hasNext) => {
     const { socket, method } = request;
     if (method !== "GET" && socket.readableEnded) return void socket.destroy();
     socket.allowHalfOpen = method === "GET";
-    // Until the next one begins, and decides for itself.
+    // Keep allowing a half-close while another request is queued. That request sets the flag again when it starts.
     response.prependOnceListener("close", () => (socket.allowHalfOpen = hasNext()));
     handler(request, response);
   };
 }
 
-/** Input counts from when it is read until its request has been answered. */
+/** Charges input to the client's memory account from when it is read until its response is complete. */
 function countBuffers(server: HttpServer, accounts: SocketAccounts): void {
   server.on("connection", (socket: Socket) => accounts.pollHttp1(socket));
   server.on("request", (request, response) => {
     const { socket } = request;
-    // By itself: the end of the request before it clears the socket's count.
+    // The headers need their own account, because the end of the previous request clears the socket's count.
     const headerAccount = accounts.openCall(socket);
     headerAccount.keep(estimateHeaderBytes(request) + UNARY_CALL_BYTES);
     response.once("close", () => {

@@ -31,7 +31,10 @@ export interface Http2SessionOptions<Owner> {
   readonly socket: Socket;
   readonly limits: ConnectionLimits;
   readonly events: RequestEvents<Owner>;
-  /** Runs a task as this client's work, regardless of what triggered it. */
+  /**
+   * Runs a task under the client guard, so that a bug in it closes only this connection, regardless of what triggered
+   * the task.
+   */
   readonly guarded: (task: () => void) => void;
   readonly accounts: SocketAccounts;
 }
@@ -219,7 +222,7 @@ export class Http2Session<Owner> implements InputOwner {
     this.#cancelRemainingRequests();
   }
 
-  /** Notifies the requests of a closed connection, a portion in each event-loop iteration. */
+  /** Cancels the requests of a closed connection, one batch in each event-loop iteration. */
   #cancelRemainingRequests(): void {
     if (this.#connection.cancelNextBatch()) setImmediate(() => this.#guarded(() => this.#cancelRemainingRequests()));
   }

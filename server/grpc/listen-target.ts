@@ -4,7 +4,10 @@ import net, { type BoundSocket } from "node:net";
 export type ListenTarget =
   { readonly host: string; readonly port: number; readonly reusePort?: boolean } | { readonly path: string };
 
-/** The target of a listen URL. `localhost` means the IPv4 loopback, as Go prefers it; no host means every address. */
+/**
+ * Converts a listen URL to a target. `localhost` means the IPv4 loopback address, which Go prefers. An empty host means
+ * all addresses.
+ */
 export function listenTarget(
   url: { readonly host: string; readonly port: number; readonly reusePort?: true } | { readonly path: string },
 ): ListenTarget {
@@ -14,15 +17,15 @@ export function listenTarget(
 }
 
 /**
- * What `listen` is given for a target. An IPv4 address is bound here: `listen` would look it up first, and
- * compile its pattern for IPv6 addresses, which takes 12 ms of a start. A Node other than the pinned one may lack `BoundSocket`.
+ * Returns the argument for `listen`. An IPv4 address is bound here, because `listen` would first look it up and compile
+ * its IPv6 pattern, which adds 12 ms to startup. Node versions other than the pinned one may lack `BoundSocket`.
  */
 export function bindIfIpv4(target: ListenTarget): ListenTarget | BoundSocket {
   if (!("host" in target && net.isIPv4(target.host) && "BoundSocket" in net)) return target;
   try {
     return new net.BoundSocket(target);
   } catch {
-    // `listen` fails in the same way, and says it in words.
+    // `listen` will fail in the same way, with a readable error message.
     return target;
   }
 }

@@ -1,31 +1,36 @@
 import { concatBytes } from "../base/bytes.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 
-/** One byte that says whether the message is compressed, and four for its length. */
+/** The size of a gRPC message prefix: one byte for the compression flag and four for the length. */
 export const PREFIX_BYTES = 5;
-/** Shorter parts are copied: as views they would keep all that came with them. */
+/** Shorter parts are copied, because a view would keep its whole chunk in memory. */
 const MIN_VIEW_BYTES = 4096;
-/** What is copied is gathered: a part of one byte in memory of its own takes a hundred times as much. */
+/**
+ * Copied parts share buffers of up to this size. A one-byte part in its own buffer would use a hundred times its size.
+ */
 const MAX_COPY_BUFFER_BYTES = 64 * 1024;
 
-/** Puts the messages of a call together again, however its data is cut. */
+/** Reassembles the messages of a call, regardless of how its data is split. */
 export class MessageReader {
   readonly #maxBytes: number;
   readonly #parts: Uint8Array[] = [];
   #heldBytes = 0;
-  /** Bytes that are free behind the last part. */
+  /** The free bytes in the buffer after the last part. */
   #spareBytes = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** Whether a message has begun that is not whole. */
+  /** Whether an incomplete message is buffered. */
   get hasPartialMessage(): boolean {
     return this.#heldBytes > 0;
   }
 
-  /** Hands over each message that is whole now. Throws an `RpcError` for one that is too long, before it has come. */
+  /**
+   * Calls `onMessage` for each message that `data` completes. Throws an `RpcError` as soon as a prefix announces an
+   * oversized message.
+   */
   read(data: Uint8Array, onMessage: (message: Uint8Array, isCompressed: boolean) => void): void {
     let bytes = data;
     if (this.#heldBytes > 0) {
@@ -57,7 +62,10 @@ export class MessageReader {
     this.#heldBytes += part.length;
   }
 
-  /** Copies a part behind the last one, or into new memory: as much again as is held, since more of its kind may come. */
+  /**
+   * Copies a part to the end of the last buffer, or into a new one. A new buffer is sized by the data held so far,
+   * because more small parts may follow.
+   */
   #appendCopy(part: Uint8Array): void {
     const last = this.#parts.at(-1);
     if (last && part.length <= this.#spareBytes) {
@@ -73,7 +81,10 @@ export class MessageReader {
     this.#spareBytes = memory.length - part.length;
   }
 
-  /** Bytes that the message under way takes, as far as that is known. */
+  /**
+   * Returns the bytes needed to complete the current message, including its prefix, or the prefix size if the length is
+   * not known yet.
+   */
   #neededBytes(): number {
     const [first] = this.#parts;
     if (first && first.length >= PREFIX_BYTES) return PREFIX_BYTES + this.#lengthAt(first, 0);
@@ -93,10 +104,10 @@ export class MessageReader {
   }
 }
 
-/** Those of small messages are made once: a typed array takes 200 bytes, however short it is. */
+/** Prefixes of small messages are cached, because even a tiny typed array uses 200 bytes. */
 const smallPrefixes = Array.from<Uint8Array | undefined>({ length: 1024 });
 
-/** What stands before a message of so many bytes. It may not be changed. */
+/** Returns the prefix for a message of the given length. The caller must not modify it. */
 export function messagePrefix(length: number): Uint8Array {
   return length < smallPrefixes.length ? (smallPrefixes[length] ??= newPrefix(length)) : newPrefix(length);
 }
@@ -110,7 +121,7 @@ function newPrefix(length: number): Uint8Array {
   return bytes;
 }
 
-/** The message, if these bytes are one whole uncompressed message and nothing else. */
+/** Returns the message if the bytes hold exactly one complete, uncompressed message. */
 export function extractSingleMessage(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined {
   const length = bytes.length - PREFIX_BYTES;
   if (length < 0 || length > maxBytes || bytes[0] !== 0) return undefined;

@@ -3,12 +3,12 @@ import { Fifo } from "../base/fifo.ts";
 import { bufferedInput } from "../ports/buffered-input.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 
-/** What a connection may bring into one turn of the event loop without waiting, and what all of them may. */
+/** The input that is delivered without delay in one event-loop iteration, per socket and for all sockets together. */
 const SOCKET_BUDGET_BYTES = 4096;
 const TOTAL_BUDGET_BYTES = 64 * 1024;
-/** What it brings each time that it has waited. */
+/** The size of each slice of delayed input. */
 const SLICE_BYTES = 8192;
-/** What a chunk counts for at least: with TLS each byte may be one. */
+/** The minimum cost of a chunk. With TLS, every byte can arrive as its own chunk. */
 const MIN_CHUNK_COST_BYTES = 256;
 
 const usedBytesBySocket = new Map<Readable, number>();
@@ -57,7 +57,10 @@ export function paceInput(socket: Readable): void {
   if (unread) socket.push(unread);
 }
 
-/** What was read before, to tell the protocol. After the end of the input nothing can be pushed again, so then it stays. */
+/**
+ * Removes and returns the input that was buffered during protocol detection. If the input has ended, it is left in
+ * place, because it could not be pushed again.
+ */
 function takeUnread(socket: Readable): Uint8Array | null {
   // oxlint-disable-next-line no-underscore-dangle -- `readableEnded` is true only once all has been read
   const { ended } = (socket as Readable & { _readableState: { ended: boolean } })._readableState;

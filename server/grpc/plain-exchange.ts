@@ -8,14 +8,14 @@ import { STREAM_BYTES } from "../memory/limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
-/** Bytes of an answer that may wait for the client before whoever writes it is told to wait. */
+/** The unsent response bytes at which backpressure is applied to the writer. */
 const MAX_WAITING_BYTES = 64 * 1024;
-/** What belongs to a connection of HTTP/1.1 and means nothing in HTTP/2 (RFC 9113, section 8.2.2). */
+/** Connection-specific HTTP/1.1 headers, which do not apply to HTTP/2 (RFC 9113, section 8.2.2). */
 const CONNECTION_HEADERS = new Set(["connection", "keep-alive", "transfer-encoding", "upgrade"]);
 
 type HeaderValue = string | number | readonly string[];
 
-/** A request over HTTP/2 that is no call, answered by the same handler as those over HTTP/1.1. */
+/** Adapts an HTTP/2 request that is not a gRPC call to the handler that also serves HTTP/1.1. */
 export class PlainExchange implements RequestHandler {
   readonly #request: PlainRequest;
   readonly #response: PlainResponse;
@@ -30,7 +30,7 @@ export class PlainExchange implements RequestHandler {
     this.#response.once("close", () => {
       if (stream.waitingBytes === 0) this.#memory.close();
     });
-    // The same in all that handlers use of them.
+    // The casts are safe, because these objects implement everything that the handlers use.
     const response = this.#response as unknown as ServerResponse & { req: IncomingMessage };
     onRequest(this.#request as unknown as IncomingMessage, response);
   }
@@ -51,7 +51,7 @@ export class PlainExchange implements RequestHandler {
   }
 }
 
-/** What handlers use of an IncomingMessage. */
+/** The subset of IncomingMessage that the handlers use. */
 class PlainRequest extends Readable {
   readonly httpVersion = "2.0";
   readonly method: string;
@@ -83,7 +83,7 @@ class PlainRequest extends Readable {
     if (isEnd) this.push(null);
   }
 
-  /** The body has been read as far as it came: the client may send more. */
+  /** Called when the received part of the body has been read. Lets the client send more. */
   override _read(): void {
     if (this.#unreadBytes === 0) return;
     this.#session.streams.markConsumed(this.#stream, this.#unreadBytes);
@@ -93,7 +93,9 @@ class PlainRequest extends Readable {
   }
 }
 
-/** Names of HTTP/2 are those of HTTP/1.1 in lower case; several fields of one name are joined. */
+/**
+ * Converts HTTP/2 headers to Node's format. The names are already in lower case. Fields with the same name are joined.
+ */
 function toHttp1Headers({ fields }: RequestHeaders): IncomingHttpHeaders {
   const headers: Record<string, string> = Object.create(null) as Record<string, string>;
   for (const { name, value } of fields) {
@@ -106,7 +108,7 @@ function toHttp1Headers({ fields }: RequestHeaders): IncomingHttpHeaders {
   return headers;
 }
 
-/** What handlers use of a ServerResponse. */
+/** The subset of ServerResponse that the handlers use. */
 class PlainResponse extends Writable {
   statusCode = 200;
   headersSent = false;
@@ -114,7 +116,7 @@ class PlainResponse extends Writable {
   readonly #stream: HandledStream;
   readonly #hasNoBody: boolean;
   readonly #headers = new Map<string, HeaderValue>();
-  /** Takes the next part, once the client has taken enough of the last one. */
+  /** The callback of a write that is waiting for the client to read. Calling it lets the next write proceed. */
   #pendingWriteCallback: (() => void) | undefined;
 
   constructor(session: HandledSession, stream: HandledStream, hasNoBody: boolean) {

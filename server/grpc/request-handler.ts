@@ -1,13 +1,13 @@
 import type { Stream } from "../http2/stream.ts";
 import type { Http2Session } from "./http2-session.ts";
 
-/** Whoever answers one request. */
+/** The handler of one HTTP/2 request. */
 export interface RequestHandler {
-  /** A part of the body has come; `isEnd`: there is no more. */
+  /** Called with a part of the body. `isEnd` is true for the last part. */
   onData(bytes: Uint8Array, isEnd: boolean): void;
-  /** The client is gone, or does not want the answer any more. */
+  /** Called when the client has disconnected or canceled the request. */
   onReset(): void;
-  /** Nothing of the answer waits for the client any more. */
+  /** Called when no response data remains queued. */
   onSent(): void;
 }
 

@@ -5,25 +5,25 @@ import { Code, RpcError } from "../rpc/status.ts";
 import { MessageReader, PREFIX_BYTES } from "./message-reader.ts";
 import { decompress } from "./decompress.ts";
 
-/** Who takes the messages of a call. */
+/** The receiver of a call's request messages. */
 export interface MessageEvents {
-  /** Counts the body until its messages are handed over. */
+  /** The account that the body is charged to until its messages are delivered. */
   readonly memory: Pick<CallMemory, "keep">;
   readonly onMessage: (message: Uint8Array) => void;
-  /** There are no more; `error` says what was wrong with the last one. */
+  /** Called after the last message. `error` is set if the body ended because of an invalid message. */
   readonly onEnd: (error?: RpcError) => void;
 }
 
-/** Messages from this size on may take a while to decode, and have turns of their own. */
+/** Messages of at least this size can be slow to decode, so each gets its own time slice. */
 export const LARGE_MESSAGE_BYTES = 64 * 1024;
 
-/** Bytes of messages that have had to wait and are handed over in one turn. */
+/** The bytes of queued messages that are delivered in one time slice. */
 const SLICE_BYTES = 8 * 1024;
 
-/** What a message takes besides its bytes while it waits. */
+/** The memory overhead of a queued message. */
 export const MESSAGE_OVERHEAD_BYTES = 256;
 
-/** And each step that waits in their order: a frame of one byte makes one. */
+/** The memory overhead of a queued step. Even a one-byte frame creates one. */
 const STEP_OVERHEAD_BYTES = 512;
 
 /** Splits a call's body into messages, and decompresses those that are compressed. */
@@ -32,15 +32,18 @@ export class RequestMessages {
   readonly #maxBytes: number;
   readonly #events: MessageEvents;
   readonly #reader: MessageReader;
-  /** What is told in its order while something has to wait; undefined: everything is told at once, within its connection's share. */
+  /**
+   * The chain of queued steps, which keeps events in order while one of them waits. If it is undefined, events are
+   * delivered synchronously, within the connection's time budget.
+   */
   #pendingSteps: Promise<void> | undefined;
   #sliceBytes = 0;
   #hasEnded = false;
   #stopWaiting: (() => void) | undefined;
-  /** What comes after an error cannot be told apart into messages. */
+  /** After an error, the rest of the body cannot be split into messages. */
   #hasFramingError = false;
 
-  /** `encoding`: the header `grpc-encoding`. */
+  /** `encoding` is the value of the `grpc-encoding` header. */
   constructor(encoding: string | undefined, maxBytes: number, events: MessageEvents) {
     this.#encoding = encoding ?? "identity";
     this.#maxBytes = maxBytes;
@@ -48,7 +51,10 @@ export class RequestMessages {
     this.#reader = new MessageReader(maxBytes);
   }
 
-  /** Takes the next part of the body; `onTaken` runs once all that is whole now has been handed over. */
+  /**
+   * Accepts the next part of the body. `onDelivered` runs once all messages that are complete so far have been
+   * delivered.
+   */
   push(bytes: Uint8Array, isEnd: boolean, onDelivered: () => void): void {
     if (this.#hasFramingError) return;
     this.#events.memory.keep(bytes.length);
@@ -66,7 +72,7 @@ export class RequestMessages {
     this.#runInOrder(() => this.#end(truncationError));
   }
 
-  /** The call is over. Nobody counts its messages any more, so they must not stay to wait for their turns. */
+  /** Drops the queued messages when the call finishes, because no account covers their memory after that. */
   close(): void {
     this.#hasEnded = true;
     this.#stopWaiting?.();
@@ -86,7 +92,7 @@ export class RequestMessages {
       this.#deliver(message, message.length);
       return;
     }
-    // One after the other: small messages may become large ones.
+    // Process messages one at a time, because a small one may decompress to a large one.
     this.#enqueueStep(async () => {
       const result = isCompressed ? await this.#decompress(message) : message;
       if (result instanceof RpcError) {
@@ -104,7 +110,7 @@ export class RequestMessages {
     this.#events.onMessage(message);
   }
 
-  /** Also what it throws is a result: it may have to wait for its turn. */
+  /** Returns errors instead of throwing them, so that they are reported in order with the messages. */
   async #decompress(message: Uint8Array): Promise<Uint8Array | RpcError | undefined> {
     const encoding = this.#encoding;
     if (encoding === "identity")

@@ -1,20 +1,22 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { Fifo } from "../base/fifo.ts";
 
-/** Requests that may wait for their handler before the client is slowed down. */
+/** The number of queued requests at which backpressure is applied to the client. */
 const MAX_WAITING = 64;
-/** Requests that a handler is given in one turn of the event loop: a frame may hold thousands of small ones. */
+/**
+ * The most requests that a handler receives in one event-loop iteration. One frame may hold thousands of small ones.
+ */
 const MAX_PER_ITERATION = 64;
 
-/** What a queue needs of its source to hold it back. */
+/** A source of requests that supports backpressure. */
 export interface Pausable {
   pause(): unknown;
   resume(): unknown;
-  /** The reader is done with the oldest request. */
+  /** Called when the reader has finished with the oldest request. */
   onRead?(): void;
 }
 
-/** Turns a stream of pushed requests into an async iterable, holding the source back when the reader is slow. */
+/** Turns a stream of pushed requests into an async iterable. It pauses the source when the reader is slow. */
 export class RequestQueue<T extends object> implements AsyncIterable<T> {
   readonly #source: Pausable;
   readonly #waiting = new Fifo<T>();
@@ -36,7 +38,7 @@ export class RequestQueue<T extends object> implements AsyncIterable<T> {
     this.#notify();
   }
 
-  /** Ends it without the requests that wait. */
+  /** Ends the queue and discards the queued requests. */
   abandon(): void {
     this.#waiting.clear();
     this.end();

@@ -4,17 +4,23 @@ import { Fifo } from "../base/fifo.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
 import { sentBytes } from "./sent-bytes.ts";
 
-/** Requests that may wait on a connection before it is read no further. */
+/** When this many requests are queued on a connection, the server stops reading from it. */
 const MAX_WAITING = 64;
-/** A connection that is not read shows no hang-up, and behind a watch its line never moves. It ends when nothing was sent for so long. */
+/**
+ * A paused connection is closed if it sends nothing for this long. While it is paused, a disconnect cannot be detected,
+ * and a queue behind a watch never advances.
+ */
 const STALL_TIMEOUT_MS = 5 * 60 * 1000;
 
-/** Answers a request whose turn has come. `hasNext` says whether another one waits behind it by now. */
+/**
+ * Handles the request at the front of a connection's queue. `hasNext` reports whether another request is currently
+ * queued behind it.
+ */
 export type SerialRequestHandler = (request: IncomingMessage, response: ServerResponse, hasNext: () => boolean) => void;
 
 /**
- * Requests of HTTP/1.1 that come without waiting for answers are answered one after the other, as by Go's server, and others
- * have their turn between them: a packet may hold a thousand.
+ * Handles pipelined HTTP/1.1 requests one at a time, as Go's server does. It yields to the event loop between them,
+ * because one packet may hold a thousand.
  */
 export function serializeRequests(handler: SerialRequestHandler): RequestListener {
   const queues = new WeakMap<Socket, PipelineQueue>();
@@ -22,7 +28,7 @@ export function serializeRequests(handler: SerialRequestHandler): RequestListene
     const { socket } = request;
     let queue = queues.get(socket);
     if (!queue) queues.set(socket, (queue = new PipelineQueue(socket)));
-    // It may fail before anybody has looked at it.
+    // The request may fail while it is queued, before a handler has added its own listener.
     request.on("error", ignore);
     queue.enqueue((next) => {
       response.once("close", next);
@@ -31,7 +37,7 @@ export function serializeRequests(handler: SerialRequestHandler): RequestListene
   };
 }
 
-/** The requests of one connection. */
+/** The queue of pipelined requests on one connection. */
 class PipelineQueue {
   readonly #socket: Socket;
   readonly #waiting = new Fifo<(next: () => void) => void>();
@@ -81,7 +87,10 @@ class PipelineQueue {
     this.#stallTimer = after(STALL_TIMEOUT_MS, checkStalled, { keepsAlive: false });
   }
 
-  /** Node's server resumes a connection with every request that is read or answered: until the line is empty it may not. */
+  /**
+   * Pauses the socket and disables `resume` until the queue is empty. Node's server would otherwise resume it whenever
+   * a request is read or completed.
+   */
   #pause(): void {
     this.#isPaused = true;
     this.#socket.pause();
@@ -90,7 +99,7 @@ class PipelineQueue {
 
   #resume(): void {
     this.#isPaused = false;
-    // The method of its class is there again.
+    // Restore the prototype's method.
     Reflect.deleteProperty(this.#socket, "resume");
     this.#socket.resume();
   }

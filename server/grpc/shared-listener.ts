@@ -16,33 +16,42 @@ const BACKLOG = 4096;
 const HTTP2_PREFACE_START = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE = 0x16;
-/** A byte of an unfinished handshake is in memory so many times, as measured: in our buffers and in OpenSSL's. */
+/** The measured number of copies of each byte of an unfinished handshake, in our buffers and in OpenSSL's. */
 const HANDSHAKE_COPIES = 4;
 
 /** The listening side of TLS. */
 export interface ListenerTls {
-  /** Begins a handshake whose later input, of so many bytes, waits for `turn`. The result emits "secure" when it is done. */
+  /**
+   * Starts a handshake. Each later chunk of handshake input waits for `waitForTimeSlice`, which receives its size. The
+   * returned socket emits "secure" when the handshake is complete.
+   */
   accept(plain: Socket, protocols: readonly string[], waitForTimeSlice: (bytes: number) => Promise<void>): TLSSocket;
-  /** Why whoever has shown its certificate is refused after all; undefined: welcome. */
+  /**
+   * Checks the peer's certificate after the handshake. Resolves to the reason for rejecting it, or to undefined if it
+   * is accepted.
+   */
   readonly verifyPeer: (socket: TLSSocket) => Promise<string | undefined>;
 }
 
-/** Where a connection goes once its first bytes are known. They are put back before the hand-over. */
+/**
+ * The handlers that a connection is passed to once its protocol is known. The bytes read for detection are put back
+ * first.
+ */
 export interface Protocols {
-  /** Each connection is work of its own, with all that it brings with it. */
+  /** Confines a bug to the connection whose work caused it. */
   readonly guard: ClientGuard;
-  /** Without it there is no limit. */
+  /** Limits the number of connections. If it is unset, there is no limit. */
   readonly limiter?: ConnectionLimiter | undefined;
-  /** Count what a connection holds until it is handed over. Without them there is no limit. */
+  /** Tracks a connection's memory until it is passed to a handler. If it is unset, there is no limit. */
   readonly accounts?: SocketAccounts | undefined;
   readonly http1: (socket: Socket) => void;
   readonly http2: (socket: Socket) => void;
-  /** A connection that ended or failed before it was handed over. */
+  /** Called for a connection that closed or failed before it was passed to a handler. */
   readonly onRejected: (error: Error, remote: string) => void;
 }
 
 export interface ListenerOptions {
-  /** With TLS, connections without it are taken, too: the first byte tells them apart. */
+  /** Whether a TLS listener also accepts plaintext connections. The first byte distinguishes them. */
   readonly alsoPlain?: boolean;
 }
 
@@ -65,7 +74,7 @@ export class SharedListener {
     });
   }
 
-  /** Resolves once the port accepts connections; rejects with the system's error if it cannot be had. */
+  /** Resolves once the port accepts connections. Rejects with the system's error if it cannot be bound. */
   async listen(target: ListenTarget): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
@@ -76,24 +85,27 @@ export class SharedListener {
     });
   }
 
-  /** The port that was bound; useful where 0 was asked for. */
+  /** Returns the bound port, which is useful if port 0 was requested. */
   port(): number {
     const address = this.#server.address();
     return typeof address === "object" && address !== null ? address.port : 0;
   }
 
-  /** Accepts no more; open connections go on. */
+  /** Stops accepting connections. Existing connections stay open. */
   stopAccepting(): void {
     this.#isStopped = true;
     this.#server.close();
   }
 
-  /** Cuts every connection. */
+  /** Closes all connections immediately. */
   destroyConnections(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Serves a connection after its handshake; one that begins without, at once, if that is allowed. */
+  /**
+   * Performs the TLS handshake and then serves the connection. With `alsoPlain`, a plaintext connection is served
+   * directly.
+   */
   async #serveTls(plain: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
     const first = await peekFirstBytes(plain).catch(() => undefined);
     if (first === undefined) return void plain.destroy();
@@ -110,7 +122,7 @@ export class SharedListener {
       return this.#handshakes.next(connection, plain.remoteAddress);
     };
     await waitForTimeSlice(first.length);
-    // Node has gone on reading meanwhile.
+    // Node has continued to read during the wait.
     account?.add(TLS_BYTES + HANDSHAKE_COPIES * (plain.readableLength - first.length), 0);
     if (plain.destroyed) return;
     const socket = tls.accept(plain, ["h2", "http/1.1"], waitForTimeSlice);
@@ -132,8 +144,9 @@ export class SharedListener {
   }
 
   /**
-   * Hands a connection on once it has spoken. Only then are the names in its certificate judged: a caller that refuses ours hangs up
-   * before it says anything, and that is what the log should tell.
+   * Passes a connection to its protocol's handler once it has sent data. The names in its certificate are checked only
+   * then. A client that rejects this server's certificate disconnects before sending anything, and the log should
+   * report that cause.
    */
   async #serve(socket: Socket, protocols: Protocols, tls: ListenerTls | undefined): Promise<void> {
     socket.setNoDelay(true);
@@ -143,7 +156,7 @@ export class SharedListener {
       const refusal = protocol && socket instanceof TLSSocket ? await tls?.verifyPeer(socket) : undefined;
       if (refusal !== undefined) throw new Error(refusal);
     } catch (error) {
-      // Who closes the port hangs up on everybody; that is nobody's failure.
+      // Stopping the listener closes all connections, which is not an error.
       if (!this.#isStopped) protocols.onRejected(translateTlsAlert(error as Error), formatRemoteAddress(socket));
       socket.destroy();
       return;
@@ -155,7 +168,7 @@ export class SharedListener {
 
   #track(socket: Socket): void {
     this.#sockets.add(socket);
-    // Between the first bytes and the hand-over nobody else listens: a client that goes away is no failure of ours.
+    // Until a handler takes over, there is no other error listener. A client that disconnects is not a server error.
     socket.on("error", () => undefined);
     socket.once("close", () => {
       this.#sockets.delete(socket);
@@ -163,7 +176,7 @@ export class SharedListener {
   }
 }
 
-/** OpenSSL's alerts as etcd says them: an alert is the other side's word on us. */
+/** Rewrites an OpenSSL alert in etcd's wording. An alert is an error that the remote side reported about this side. */
 function translateTlsAlert(error: Error): Error {
   const code = (error as NodeJS.ErrnoException).code ?? "";
   const alert = /^ERR_SSL_(?:TLSV1|TLSV13|SSLV3|SSL\/TLS|TLS)_ALERT_(.+)$/.exec(code)?.[1];
@@ -174,9 +187,9 @@ function translateTlsAlert(error: Error): Error {
 }
 
 /**
- * The protocol that a connection's first bytes belong to; undefined: it ended or said nothing for too long. The HTTP/2
- * preface begins with `PRI`, which no HTTP/1 method does. Rejects if the connection fails, or if TLS was agreed on and then
- * not used.
+ * Detects a connection's protocol from its first bytes. The HTTP/2 preface begins with `PRI`, which no HTTP/1 method
+ * does. Resolves to undefined if the connection closes or times out. Rejects if the connection fails, or if a TLS
+ * connection closes before sending them.
  */
 async function detectProtocol(socket: Socket): Promise<"http1" | "http2" | undefined> {
   const first = await peekFirstBytes(socket, canDetectProtocol);
@@ -184,12 +197,15 @@ async function detectProtocol(socket: Socket): Promise<"http1" | "http2" | undef
   return matchesHttp2Preface(first) ? "http2" : "http1";
 }
 
-/** Some clients send their first byte alone, and `POST` begins as `PRI` does. */
+/**
+ * Checks whether enough bytes have arrived. Some clients send their first byte alone, and `POST` starts with the same
+ * byte as `PRI`.
+ */
 function canDetectProtocol(first: Buffer): boolean {
   return first.length >= HTTP2_PREFACE_START.length || !matchesHttp2Preface(first);
 }
 
-/** Whether it may become the preface of HTTP/2, as far as it goes. */
+/** Checks whether the bytes so far match the start of the HTTP/2 preface. */
 function matchesHttp2Preface(first: Buffer): boolean {
   return HTTP2_PREFACE_START.startsWith(first.toString("latin1", 0, HTTP2_PREFACE_START.length));
 }

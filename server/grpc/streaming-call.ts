@@ -9,19 +9,22 @@ import { RequestQueue } from "./request-queue.ts";
 
 type StreamingMethod = Exclude<BoundMethod, { readonly kind: "unary" }>;
 
-/** Bytes of answers that may wait for a client before whoever makes them is told to wait. */
+/** The unsent response bytes at which backpressure is applied to the handler. */
 const MAX_WAITING_BYTES = 64 * 1024;
 
-/** A call of any number of answers, and of requests if its method takes them. */
+/** A call with a stream of responses. A bidirectional method also receives a stream of requests. */
 export class StreamingCall extends GrpcCall implements StreamCall<unknown, unknown>, RequestHandler {
   readonly requests: RequestQueue<object>;
   protected readonly method: StreamingMethod;
   readonly #messages: RequestMessages;
-  /** What each of the requests takes. */
+  /** The memory cost of each queued request. */
   readonly #costs = new Fifo<{ readonly bytes: number }>();
-  /** It stays counted: a loop over the requests holds on to the last one, and that may be a view on an earlier one's buffer. */
+  /**
+   * The largest request stays charged. A loop over the requests keeps the last one alive, and that one may be a view of
+   * an earlier request's buffer.
+   */
   #largestCost = 0;
-  /** Bytes that the client may send again once the requests that wait have been read. */
+  /** Flow-control credit that is withheld from the client until the handler catches up with the queued requests. */
   #unacknowledgedBytes = 0;
   #isPaused = false;
   #hasStarted = false;
@@ -49,7 +52,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
       onMessage: (message) => this.#onMessage(message),
       onEnd: (error) => this.#onRequestsEnd(error),
     });
-    // One request is all that a method without a stream of them takes, and it begins with it.
+    // A server-streaming method takes a single request, and starts when that request arrives.
     if (method.kind === "bidi_streaming") this.#start();
   }
 

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 
-/** The connection that carries TLS; the socket itself if there is none. */
+/** Returns the socket that a TLS socket wraps, or the socket itself if it does not use TLS. */
 export function underlyingSocket(socket: Socket): Socket {
   // oxlint-disable-next-line no-underscore-dangle -- Node has no other name for it
   return (socket as { readonly _parent?: Socket })._parent ?? socket;

@@ -1,7 +1,7 @@
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { MAX_FRAME_BYTES, MAX_WINDOW_BYTES } from "./frame.ts";
 
-/** What settings are called on the wire (RFC 9113, section 6.5.2). */
+/** The identifiers of settings (RFC 9113, section 6.5.2). */
 export const Setting = {
   HEADER_TABLE_SIZE: 1,
   ENABLE_PUSH: 2,
@@ -13,7 +13,7 @@ export const Setting = {
 
 const ENTRY_BYTES = 6;
 
-/** Calls `apply` for each setting of a frame, in their order. Throws a `ConnectionError` on values that there are not. */
+/** Calls `apply` for each setting in a frame, in order. Throws a `ConnectionError` for an invalid value. */
 export function readSettings(payload: Uint8Array, apply: (setting: number, value: number) => void): void {
   if (payload.length % ENTRY_BYTES !== 0)
     throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "truncated SETTINGS frame");
@@ -35,7 +35,7 @@ function validateSetting(setting: number, value: number): void {
     throw new ConnectionError(ErrorCode.PROTOCOL_ERROR, "SETTINGS_MAX_FRAME_SIZE out of range");
 }
 
-/** The payload of a SETTINGS frame. */
+/** Encodes the payload of a SETTINGS frame. */
 export function settingsPayload(settings: readonly (readonly [setting: number, value: number])[]): Uint8Array {
   const view = new DataView(new ArrayBuffer(settings.length * ENTRY_BYTES));
   for (const [i, [setting, value]] of settings.entries()) {

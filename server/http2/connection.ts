@@ -24,33 +24,41 @@ import type { RequestHeaders } from "./request-headers.ts";
 import type { Stream } from "./stream.ts";
 import { Streams } from "./streams.ts";
 
-/** What a client may do, and when it counts as gone. */
+/** The limits that a client must observe, and the timeouts after which it is considered dead. */
 export interface ConnectionLimits {
   readonly maxConcurrentStreams: number;
-  /** As HPACK counts the headers of a request. */
+  /** The maximum size of a request's headers, as HPACK counts it. */
   readonly maxHeaderListBytes: number;
-  /** How far a client may be ahead of whoever reads a request. */
+  /** The flow-control window of a stream: how far a client may send ahead of the request's handler. */
   readonly streamWindowBytes: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** How far apart its pings have to be; 0: any distance is fine. */
+  /** The minimum interval between a client's pings. 0 means no limit. */
   readonly minPingIntervalMs: number;
 }
 
-/** The connection as a whole: clients are slowed down by stream, not by connection, as by grpc-go. */
+/**
+ * The flow-control window of the whole connection. As in grpc-go, backpressure applies per stream, not per connection.
+ */
 const CONNECTION_WINDOW_BYTES = 4 * 1024 * 1024;
-/** Bytes that may wait for a client that does not read, before nothing more is read from it either. */
+/** When more output than this is waiting for a client that does not read, the connection stops processing its input. */
 const MAX_UNSENT_BYTES = 256 * 1024;
 const HEADER_BYTES_PER_EVENT = 1024;
-/** What a frame that asks for nothing counts for in a turn: it may name a stream whose id was chosen to be slow to find. */
+/**
+ * The fraction of an event that a frame without request data costs. It is not free, because its stream ID may have been
+ * chosen to be slow to look up.
+ */
 const OVERHEAD_FRAME_EVENTS = 1 / 4;
-/** Streams whose windows one more frame pays for: a change of all windows touches each stream that is open. */
+/**
+ * A change of the initial window size updates every open stream, so it is charged as one extra frame for this many
+ * streams.
+ */
 const STREAMS_PER_FRAME = 100;
-/** Requests that hear in one turn that their connection is gone. */
+/** The most requests of a closed connection that are canceled in one event-loop iteration. */
 const MAX_CANCELS_PER_ITERATION = 64;
-/** How long a client may take to say its first words (grpc-go's connectionTimeout). */
+/** How many seconds a client has to send its preface and settings (grpc-go's connectionTimeout). */
 const MAX_HANDSHAKE_TICKS = 120;
-/** How long a client that is asked to go elsewhere may take to notice (grpc-go waits as long). */
+/** How many seconds a client has to acknowledge a graceful shutdown. grpc-go waits equally long. */
 const DRAIN_TICKS = 5;
 
 const PING_FRAME_BYTES = FRAME_HEADER_BYTES + 8;
@@ -60,12 +68,14 @@ const KEEPALIVE_PING_DATA = new Uint8Array(8);
 const DRAIN_PING_DATA = Uint8Array.of(0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67);
 
 /**
- * The server's side of an HTTP/2 connection (RFC 9113) without its socket: bytes and time in, bytes and events out. It accepts
- * what Go's servers accept. Whoever owns the socket calls `receive` and `advance` with what comes, `take` when the socket takes
- * more, `tick` every second, and `close` when it is gone.
+ * The server side of an HTTP/2 connection (RFC 9113), without I/O. It consumes bytes and time, and produces bytes and
+ * events. It accepts what Go's servers accept.
+ *
+ * The socket's owner calls `receive` and `advance` when input arrives, `takeOutput` when the socket is writable, `tick`
+ * every second, and `close` when the socket closes.
  */
 export class Connection<Owner> {
-  /** The requests under way; this is where they are answered. */
+  /** The open streams. Handlers send their responses through this object. */
   readonly streams: Streams<Owner>;
 
   readonly #limits: ConnectionLimits;
@@ -85,7 +95,7 @@ export class Connection<Owner> {
   #hasPingAck = false;
   #isRefusing = false;
   #isClosed = false;
-  /** Events that this `advance` has had; large headers count for several. */
+  /** The events handled by the current `advance` call. Large headers count as several. */
   #eventCount = 0;
   #nowMs = 0;
 
@@ -99,17 +109,20 @@ export class Connection<Owner> {
     this.#sendServerPreface();
   }
 
-  /** Nothing more is read or begun: what is left should be sent, and the socket closed. */
+  /**
+   * Whether the connection is done processing requests. The owner should then send the remaining output and close the
+   * socket.
+   */
   get isFinished(): boolean {
     return this.#isClosed || (this.#isRefusing && this.streams.size === 0);
   }
 
-  /** Bytes of headers that are not whole yet. */
+  /** The size of the incomplete header block, if there is one. */
   get unparsedBytes(): number {
     return this.#block?.length ?? 0;
   }
 
-  /** Takes what has come; only when `advance` has said that nothing is left of the last chunk. */
+  /** Accepts a chunk of input. Call this only after `advance` has reported that the previous chunk is consumed. */
   receive(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#keepalive.onInput();
@@ -118,8 +131,9 @@ export class Connection<Owner> {
   }
 
   /**
-   * Handles what has been received: at most `maxEvents` requests and parts of them, so that a connection takes no more than its
-   * share of a turn. True: there may be more; call it again in the next turn, and after `take` if the client reads too little.
+   * Processes received input. It handles at most `maxEvents` requests or parts of requests, so that one connection
+   * cannot monopolize an event-loop iteration. Returns true if input may remain. In that case, call it again in the
+   * next iteration, or after `takeOutput` if the client reads too slowly.
    */
   advance(nowMs: number, maxEvents: number): boolean {
     this.#nowMs = nowMs;
@@ -139,34 +153,39 @@ export class Connection<Owner> {
     return false;
   }
 
-  /** Whether `take` would give anything. */
+  /** Whether `takeOutput` would return anything. */
   get hasOutput(): boolean {
     return this.#output.length > 0 || this.streams.sender.isReady;
   }
 
-  /** Whether all of it is the answer to one ping, and requests are under way whose answers it could go with. */
+  /** Whether the only output is one ping ACK, which could be sent together with the response to an open request. */
   get canOutputWait(): boolean {
     const { streams } = this;
     return this.#hasPingAck && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady;
   }
 
-  /** What can be sent now, a bounded part of it if much waits; to be called again when the socket has taken it. */
+  /**
+   * Returns the output that can be sent now, up to a size limit. Call it again once the socket has accepted that
+   * output.
+   */
   takeOutput(): readonly Uint8Array[] {
     this.streams.sender.pump();
     this.#hasPingAck = false;
     return this.#output.take();
   }
 
-  /** Asks the client to go elsewhere. What it has begun is answered; `isOver` says when that is done. */
+  /**
+   * Starts a graceful shutdown. Requests that the client has started are completed, and `isFinished` then becomes true.
+   */
   drain(): void {
     if (this.#drainTicks !== undefined || this.isFinished) return;
     this.#drainTicks = DRAIN_TICKS;
-    // The client may have begun requests that are on their way: its answer to the ping comes behind them.
+    // Requests may still be in transit. The client's ACK of this ping arrives after all of them.
     this.#output.goAway(MAX_WINDOW_BYTES, ErrorCode.NO_ERROR, "");
     this.#output.frame(FrameType.PING, 0, 0, DRAIN_PING_DATA);
   }
 
-  /** A second has passed. */
+  /** Advances the timeouts. Call this once a second. */
   tick(): void {
     if (this.isFinished) return;
     if (!this.#hasSettings && ++this.#handshakeTicks > MAX_HANDSHAKE_TICKS) this.close();
@@ -176,7 +195,7 @@ export class Connection<Owner> {
     else if (action === "timed-out") this.close();
   }
 
-  /** The socket is gone, or should be. The first requests hear of it at once, the others by `tellMore`. */
+  /** Closes the connection. The first batch of requests is canceled immediately, and the rest by `cancelNextBatch`. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -184,7 +203,10 @@ export class Connection<Owner> {
     this.cancelNextBatch();
   }
 
-  /** Tells more requests that their connection is gone. True: call it again in the next turn, there may be ten thousands. */
+  /**
+   * Cancels the next batch of a closed connection's requests, of which there may be tens of thousands. Returns true if
+   * it must be called again in the next event-loop iteration.
+   */
   cancelNextBatch(): boolean {
     return this.streams.cancelClosed(MAX_CANCELS_PER_ITERATION);
   }
@@ -195,13 +217,13 @@ export class Connection<Owner> {
       [Setting.INITIAL_WINDOW_SIZE, streamWindowBytes],
       [Setting.MAX_HEADER_LIST_SIZE, maxHeaderListBytes],
     ];
-    // What 32 bits hold at most is what there is without the setting.
+    // Omitting the setting is equivalent to the largest 32-bit value.
     if (maxConcurrentStreams < 2 ** 32 - 1) settings.push([Setting.MAX_CONCURRENT_STREAMS, maxConcurrentStreams]);
     this.#output.frame(FrameType.SETTINGS, 0, 0, settingsPayload(settings));
     this.#output.uint32Frame(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - DEFAULT_WINDOW_BYTES);
   }
 
-  /** What follows the preface; undefined: it was none. */
+  /** Consumes the client preface and returns the rest of the chunk. Returns undefined if the preface is invalid. */
   #readPreface(chunk: Uint8Array): Uint8Array | undefined {
     if (this.#prefaceRead === PREFACE.length) return chunk;
     let offset = 0;
@@ -214,7 +236,7 @@ export class Connection<Owner> {
     return chunk.subarray(offset);
   }
 
-  /** Handles one frame. False: it has asked for nothing. */
+  /** Handles one frame. Returns false if the frame did not advance a request. */
   #onFrame(): boolean {
     const { type, streamId } = this.#reader;
     if (!this.#hasSettings && type !== FrameType.SETTINGS) throw protocolError("the first frame is not SETTINGS");
@@ -229,7 +251,8 @@ export class Connection<Owner> {
     else if (type === FrameType.PING) this.#onPing();
     else if (type === FrameType.PRIORITY) this.#requireStream(5);
     else if (type === FrameType.PUSH_PROMISE) throw protocolError("PUSH_PROMISE from a client");
-    // GOAWAY: the client begins nothing more, and is answered what it has begun. Other kinds are for other servers.
+    // GOAWAY needs no action: the client starts no new requests, and its open ones are completed. Unknown frame types
+    // are ignored.
     return false;
   }
 
@@ -371,7 +394,7 @@ export class Connection<Owner> {
       if (setting === Setting.HEADER_TABLE_SIZE) this.streams.encoder.limitTable(value);
       else if (setting === Setting.INITIAL_WINDOW_SIZE) window = value;
     });
-    // The last of several counts, so that one frame changes the streams once.
+    // Only the last value applies, so that one frame updates the streams only once.
     if (window !== undefined) this.#setClientWindow(window);
     this.#output.frame(FrameType.SETTINGS, Flag.ACK, 0, EMPTY);
   }
@@ -416,7 +439,7 @@ export class Connection<Owner> {
       throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "invalid frame length");
   }
 
-  /** The client has heard that it should go: what it begins from now on is refused. */
+  /** Sends the final GOAWAY of a graceful shutdown. Streams that the client opens after this are refused. */
   #refuseNewStreams(): void {
     if (this.#isRefusing) return;
     this.#isRefusing = true;

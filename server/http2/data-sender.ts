@@ -7,12 +7,12 @@ import type { Output } from "./output.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * Bytes of answers that are handed to the socket at a time. An event of a watch waits behind so much of a large answer on the
- * same connection, and no more.
+ * The most response bytes that are passed to the socket at a time. This bounds how long a watch event waits behind a
+ * large response on the same connection.
  */
 const MAX_READY_BYTES = 128 * 1024;
 
-/** What a part takes besides its bytes while it waits. */
+/** The memory overhead of a queued part. */
 const PART_OVERHEAD_BYTES = 200;
 
 const EMPTY = new Uint8Array(0);
@@ -22,25 +22,25 @@ const EMPTY = new Uint8Array(0);
  * each, and unsent data is queued by stream.
  */
 export class DataSender<Owner> {
-  /** Bytes that the connection as a whole may send. */
+  /** The connection's send window, in bytes. */
   window = DEFAULT_WINDOW_BYTES;
-  /** Frames that have been written. */
+  /** The number of response frames written so far. */
   frames = 0;
-  /** Bytes that wait for the client, on all streams. */
+  /** The unsent bytes queued on all streams. */
   waitingBytes = 0;
-  /** The memory that they take: a part stays whole until its last byte is sent. */
+  /** The memory that queued parts use. A part counts in full until its last byte is sent. */
   heldBytes = 0;
-  /** The most that one part counts for in that; to be set before anything is sent. */
+  /** The most that one part adds to `heldBytes`. Set this before sending anything. */
   maxCountedBytes = Infinity;
   readonly #output: Output;
   readonly #encoder: HeaderEncoder;
   readonly #onSent: (stream: Stream<Owner>) => void;
   readonly #onEnd: (stream: Stream<Owner>) => void;
-  /** Streams that have something to send and a window for it, in the order of their turns. */
+  /** The round-robin queue of streams that have both queued data and an open window. */
   readonly #readyStreams = new Set<Stream<Owner>>();
   readonly #sentPooledBuffers: Uint8Array[] = [];
 
-  /** `onSent` runs when a stream has nothing left that waits, `onEnd` when its last frame has been written. */
+  /** `onSent` runs when a stream's queue becomes empty. `onEnd` runs when its last frame has been written. */
   constructor(
     output: Output,
     encoder: HeaderEncoder,
@@ -52,7 +52,7 @@ export class DataSender<Owner> {
     this.#onEnd = events.onEnd;
   }
 
-  /** Sends a part of a body, which may not be changed afterwards. */
+  /** Sends a part of a response body. The caller must not modify the bytes afterwards. */
   send(stream: Stream<Owner>, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     const availableBytes = Math.min(
@@ -72,7 +72,7 @@ export class DataSender<Owner> {
     this.#enqueueIfReady(stream);
   }
 
-  /** Ends an answer once all of its body is sent; `trailers` may be empty. */
+  /** Ends a response once its whole body is sent. `trailers` may be empty. */
   end(stream: Stream<Owner>, trailers: readonly HeaderField[]): void {
     if (stream.waitingBytes > 0) {
       stream.trailers = trailers;
@@ -83,13 +83,13 @@ export class DataSender<Owner> {
     this.#onEnd(stream);
   }
 
-  /** The client takes more on a stream. */
+  /** Adds `bytes`, which may be negative, to a stream's send window. */
   adjustWindow(stream: Stream<Owner>, bytes: number): void {
     stream.sendWindow += bytes;
     this.#enqueueIfReady(stream);
   }
 
-  /** Forgets what a stream still had to send. */
+  /** Discards a stream's unsent data. */
   drop(stream: Stream<Owner>): void {
     this.waitingBytes -= stream.waitingBytes;
     for (const part of stream.waitingParts ?? []) this.heldBytes -= this.#costOf(part);
@@ -100,33 +100,36 @@ export class DataSender<Owner> {
     this.#readyStreams.delete(stream);
   }
 
-  /** Sends nothing more of what waits. */
+  /** Stops sending queued data on all streams. */
   dropAll(): void {
     this.#readyStreams.clear();
   }
 
-  /** Whether something could be written if there were room in the output. */
+  /** Whether the flow-control windows allow any queued data to be written. */
   get isReady(): boolean {
     return this.#readyStreams.size > 0 && this.window > 0;
   }
 
-  /** Fills the output, each stream in its turn. */
+  /** Fills the output from the ready streams, round-robin. */
   pump(): void {
-    // A stream that goes to the end of the row has another turn within this loop.
+    // A stream that is added to the end of the queue again is visited again by this loop.
     for (const stream of this.#readyStreams) {
       if (this.window <= 0 || this.#output.length >= MAX_READY_BYTES) return;
       this.#readyStreams.delete(stream);
-      // Its client may have taken back what it had offered.
+      // The client may have shrunk the window since the stream was queued.
       if (stream.sendWindow > 0) this.#sendFrame(stream);
     }
   }
 
-  /** Borrowed parts whose last frame has been written since the last call. The output has views on them until it has left. */
+  /**
+   * Returns the pooled buffers whose last frame was written since the previous call. The output references them until
+   * it has been sent.
+   */
   takeSentPooledBuffers(): readonly Uint8Array[] | undefined {
     return this.#sentPooledBuffers.length === 0 ? undefined : this.#sentPooledBuffers.splice(0);
   }
 
-  /** Sends what fits into one frame of what waits on a stream, be it one part or many small ones. */
+  /** Sends up to one frame of a stream's queued data, which may span many small parts. */
   #sendFrame(stream: Stream<Owner>): void {
     const waiting = must(stream.waitingParts, "a stream that has bytes to send holds them");
     let availableBytes = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES);

@@ -1,4 +1,4 @@
-/** Why a stream or a connection ends (RFC 9113, section 7). */
+/** The reasons for closing a stream or connection (RFC 9113, section 7). */
 export const ErrorCode = {
   NO_ERROR: 0,
   PROTOCOL_ERROR: 1,
@@ -17,7 +17,7 @@ export const ErrorCode = {
 } as const;
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
-/** The other side has broken the protocol in a way that ends the connection; the message is what GOAWAY says. */
+/** A protocol violation by the client that closes the connection. The message is sent in the GOAWAY frame. */
 export class ConnectionError extends Error {
   override readonly name = "ConnectionError";
   readonly code: ErrorCode;

@@ -5,9 +5,9 @@ import { FRAME_HEADER_BYTES, readUint31 } from "./frame.ts";
 const EMPTY = new Uint8Array(0);
 
 /**
- * Finds whole frames in what a connection brings, however that is cut. `next` moves to the next frame, whose parts are then
- * in the fields: no object is made for it. A payload is a view on the chunk that it came in, or on memory of its own if it was
- * cut; either stays as it is for as long as somebody holds it.
+ * Splits a connection's input into frames, regardless of chunk boundaries. `next` advances to the next frame and stores
+ * it in this object's fields, to avoid an allocation per frame. A payload is a view of its chunk, or a separate buffer
+ * if it spans chunks. In both cases its bytes are never overwritten.
  */
 export class FrameReader {
   type = 0;
@@ -21,10 +21,10 @@ export class FrameReader {
   readonly #maxPayloadBytes: number;
   #chunk: Uint8Array = EMPTY;
   #offset = 0;
-  /** The beginning of a frame's head, where a chunk ended within it. */
+  /** The start of a frame header that spans chunks. */
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
   #headerLength = 0;
-  /** The beginning of a payload, where a chunk ended within it. */
+  /** The start of a payload that spans chunks. */
   #payload: Uint8Array | undefined;
   #payloadLength = 0;
 
@@ -32,14 +32,14 @@ export class FrameReader {
     this.#maxPayloadBytes = maxPayloadBytes;
   }
 
-  /** Takes the next chunk; the one before has to be used up: `next` has answered no. */
+  /** Accepts the next chunk. The previous one must be consumed, which means that `next` has returned false. */
   push(chunk: Uint8Array): void {
     assert(this.#offset === this.#chunk.length, "a chunk is used up before the next one comes");
     this.#chunk = chunk;
     this.#offset = 0;
   }
 
-  /** Whether there is another whole frame. */
+  /** Advances to the next frame. Returns false if no complete frame is available. */
   next(): boolean {
     if (this.#payload) return this.#fillPayload(this.#payload);
     const chunk = this.#chunk;
@@ -56,12 +56,12 @@ export class FrameReader {
     return true;
   }
 
-  /** The payload as a view. */
+  /** Returns a view of the current frame's payload. */
   payload(): Uint8Array {
     return this.bytes.subarray(this.from, this.to);
   }
 
-  /** Reads what a head says, and returns the payload's length. */
+  /** Parses a frame header and returns the payload's length. */
   #readHeader(bytes: Uint8Array, offset: number): number {
     const length = ((bytes[offset] ?? 0) << 16) | ((bytes[offset + 1] ?? 0) << 8) | (bytes[offset + 2] ?? 0);
     this.type = bytes[offset + 3] ?? 0;

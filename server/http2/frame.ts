@@ -1,4 +1,4 @@
-/** Kinds of frames (RFC 9113, section 6). */
+/** Frame types (RFC 9113, section 6). */
 export const FrameType = {
   DATA: 0,
   HEADERS: 1,
@@ -12,22 +12,25 @@ export const FrameType = {
   CONTINUATION: 9,
 } as const;
 
-/** Their flags; some share a bit. */
+/** Frame flags. Flags of different frame types may share a bit. */
 export const Flag = { END_STREAM: 0x1, ACK: 0x1, END_HEADERS: 0x4, PADDED: 0x8, PRIORITY: 0x20 } as const;
 
-/** What a client says first. */
+/** The connection preface, which a client sends first. */
 export const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/** Every frame begins with so many bytes. */
+/** The size of the header that starts every frame. */
 export const FRAME_HEADER_BYTES = 9;
-/** The longest payload of a frame, both ways: everybody takes it, and longer ones would hold up other streams. */
+/**
+ * The largest frame payload in either direction. Every implementation accepts this size, and larger frames would delay
+ * other streams.
+ */
 export const MAX_FRAME_BYTES = 16_384;
-/** Each window before anybody changes it. */
+/** The initial size of every flow-control window. */
 export const DEFAULT_WINDOW_BYTES = 65_535;
-/** No window may grow beyond it. */
+/** The maximum size of a flow-control window. */
 export const MAX_WINDOW_BYTES = 2 ** 31 - 1;
 
-/** Reads four bytes as a number without its highest bit, which is reserved wherever a stream or a window is named. */
+/** Reads a big-endian 32-bit number without its highest bit, which is reserved in stream IDs and window increments. */
 export function readUint31(bytes: Uint8Array, offset: number): number {
   return (
     (((bytes[offset] ?? 0) & 0x7f) << 24) |

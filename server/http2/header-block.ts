@@ -1,11 +1,13 @@
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 
-/** A header block that takes more than one frame; nothing else may come on the connection before it is whole. */
+/**
+ * A header block that spans several frames. No other frame may arrive on the connection until the block is complete.
+ */
 export class HeaderBlock {
   readonly streamId: number;
   readonly isEnd: boolean;
   readonly #maxBytes: number;
-  /** In one piece: a part of no bytes would take a hundred by itself. */
+  /** One buffer rather than a list of parts, because even an empty part would use about a hundred bytes. */
   #bytes = new Uint8Array(0);
   #length = 0;
 

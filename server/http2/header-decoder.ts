@@ -5,11 +5,11 @@ import { HeaderTable, MAX_TABLE_BYTES } from "./header-table.ts";
 import { maxDecodedBytes, decodeHuffman } from "./huffman.ts";
 import { RequestHeaders } from "./request-headers.ts";
 
-/** Blocks that are remembered as a whole. */
+/** The most header blocks that are cached. */
 const MAX_CACHED_BLOCKS = 64;
-/** The longest of them. */
+/** The size of the largest block that is cached. */
 const MAX_CACHED_BLOCK_BYTES = 32;
-/** Strings that are decoded into memory that is there already. */
+/** Strings up to this encoded size are decoded into a reusable scratch buffer. */
 const SHORT_STRING_BYTES = 256;
 
 interface CachedBlock {
@@ -18,10 +18,11 @@ interface CachedBlock {
 }
 
 /**
- * Reads header blocks (HPACK, RFC 7541), one after the other as they come: each may change what the next ones mean.
+ * Decodes header blocks (HPACK, RFC 7541). Blocks must be decoded in arrival order, because each can change the meaning
+ * of later ones.
  *
- * From its second call on, a client of etcd without deadlines sends nothing but indexes of fields that are known, the same
- * ones each time. So a block of indexes alone is remembered, and found again by its bytes for as long as the table is unchanged.
+ * From its second call on, an etcd client without deadlines sends only indexed fields, and the same ones each time. A
+ * block that holds only indexes is therefore cached by its bytes until the table changes.
  */
 export class HeaderDecoder {
   readonly #maxListBytes: number;
@@ -33,12 +34,15 @@ export class HeaderDecoder {
   #offset = 0;
   #end = 0;
 
-  /** Of longer lists (as HPACK counts them) only the beginning is kept. */
+  /** Header lists larger than `maxListBytes`, as HPACK counts them, are truncated. */
   constructor(maxListBytes: number) {
     this.#maxListBytes = maxListBytes;
   }
 
-  /** The fields of the block [from, to). Throws a `ConnectionError`: the tables of the two sides may differ from here on. */
+  /**
+   * Decodes the block at [from, to). Errors are thrown as `ConnectionError`, because the two sides' tables may differ
+   * afterwards.
+   */
   decode(bytes: Uint8Array, from: number, to: number): RequestHeaders {
     const hash = hashOfIndexes(bytes, from, to);
     if (hash === undefined) return this.#decode(bytes, from, to);
@@ -65,7 +69,7 @@ export class HeaderDecoder {
       const field = this.#readField(fields.length === 0);
       if (!field) continue;
       remainingBytes -= field.size;
-      // Go's servers do not go on for long either with what they will not keep.
+      // Go's servers also limit how much they decode beyond the size that they keep.
       if (remainingBytes < -this.#maxListBytes)
         throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header list too large");
       if (remainingBytes >= 0) fields.push(field);
@@ -73,7 +77,7 @@ export class HeaderDecoder {
     return new RequestHeaders(fields, remainingBytes < 0);
   }
 
-  /** Reads one representation; undefined: it was a change of the table's size. */
+  /** Reads one field representation. Returns undefined for a dynamic table size update. */
   #readField(isFirst: boolean): HeaderField | undefined {
     const first = this.#bytes[this.#offset] ?? 0;
     if (first >= 0x80) return this.#indexedField(this.#integer(0x7f));
@@ -102,7 +106,7 @@ export class HeaderDecoder {
     return headerField(name, this.#string());
   }
 
-  /** A number that begins in the low bits of the current byte (RFC 7541, section 5.1). */
+  /** Reads an integer that starts in the low bits of the current byte (RFC 7541, section 5.1). */
   #integer(prefix: number): number {
     let value = this.#byte() & prefix;
     if (value < prefix) return value;
@@ -134,7 +138,7 @@ export class HeaderDecoder {
   }
 }
 
-/** A hash of a short block that holds one-byte indexes alone; undefined: it does not. */
+/** Hashes a short block that holds only one-byte indexes. Returns undefined for any other block. */
 function hashOfIndexes(bytes: Uint8Array, from: number, to: number): number | undefined {
   if (to - from > MAX_CACHED_BLOCK_BYTES) return undefined;
   let hash = 0;

@@ -3,20 +3,23 @@ import { headerField, type HeaderField } from "./header-field.ts";
 import { HeaderTable, MAX_TABLE_BYTES } from "./header-table.ts";
 import { STATIC_HEADERS } from "./static-headers.ts";
 
-/** What is sent again and again: the other side is told to remember it. Made by `frequentField` only. */
+/** The fields that are sent often enough to be added to the dynamic table. Only `frequentField` creates them. */
 const indexableFields = new WeakSet<HeaderField>();
 
-/** A field that most answers carry, so that it takes one byte from the second time on. A few in a program, made at its start. */
+/**
+ * Creates a field that most responses carry. After its first use on a connection, it is encoded in one byte. Create
+ * only a few of these, at startup.
+ */
 export function frequentField(name: string, value: string): HeaderField {
   const field = headerField(name, value);
   indexableFields.add(field);
   return field;
 }
 
-/** Lists that are the same in many answers. */
+/** Field lists that many responses share. Their encoded blocks are cached. */
 const frequentLists = new WeakSet<readonly HeaderField[]>();
 
-/** A whole block that many answers consist of. */
+/** Marks a field list that many responses share, so that its encoded block is cached. */
 export function frequentFields(...fields: readonly HeaderField[]): readonly HeaderField[] {
   frequentLists.add(fields);
   return fields;
@@ -26,16 +29,16 @@ const staticIndexes = new Map(STATIC_HEADERS.map(({ name, value }, i) => [`${nam
 /** The first index of each name. */
 const staticNames = new Map(STATIC_HEADERS.map(({ name }, i) => [name, i + 1] as const).toReversed());
 
-/** Writes header blocks (HPACK, RFC 7541). They have to be sent in the order in which they were made. */
+/** Encodes header blocks (HPACK, RFC 7541). The blocks must be sent in the order in which they were encoded. */
 export class HeaderEncoder {
   readonly #table = new HeaderTable();
   #maxTableBytes = MAX_TABLE_BYTES;
-  /** The smallest size since the last block, which the other side has to hear of. */
+  /** The smallest table size since the last block. The next block must announce it to the client. */
   #pendingTableSize: number | undefined;
   readonly #cachedBlocks = new Map<readonly HeaderField[], Uint8Array>();
   #cacheVersion = 0;
 
-  /** The other side's SETTINGS_HEADER_TABLE_SIZE. */
+  /** Applies the client's SETTINGS_HEADER_TABLE_SIZE. */
   limitTable(bytes: number): void {
     const size = Math.min(bytes, MAX_TABLE_BYTES);
     if (size === this.#maxTableBytes) return;
@@ -43,7 +46,7 @@ export class HeaderEncoder {
     this.#pendingTableSize = Math.min(size, this.#pendingTableSize ?? size);
   }
 
-  /** A block of these fields. */
+  /** Encodes the fields as one header block. */
   encode(fields: readonly HeaderField[]): Uint8Array {
     if (this.#cacheVersion !== this.#table.version || this.#pendingTableSize !== undefined) this.#cachedBlocks.clear();
     const cached = this.#cachedBlocks.get(fields);
@@ -53,7 +56,7 @@ export class HeaderEncoder {
     const { version } = this.#table;
     for (const field of fields) this.#write(bytes, field);
     const block = Uint8Array.from(bytes);
-    // What was made before means something else by now.
+    // A table change invalidates the indexes in cached blocks.
     if (version !== this.#table.version) this.#cachedBlocks.clear();
     this.#cacheVersion = this.#table.version;
     // A block that has changed the table cannot be sent again.
@@ -90,7 +93,7 @@ export class HeaderEncoder {
   }
 }
 
-/** RFC 7541, section 5.1; `mark` are the bits above the prefix. */
+/** Writes an integer (RFC 7541, section 5.1). `highBits` are the bits above the prefix. */
 function writeInteger(bytes: number[], highBits: number, prefix: number, value: number): void {
   if (value < prefix) {
     bytes.push(highBits | value);
@@ -102,7 +105,10 @@ function writeInteger(bytes: number[], highBits: number, prefix: number, value: 
   bytes.push(rest);
 }
 
-/** As it is: what is sent often is sent by its index, and for the rest Huffman's code is not worth its time. */
+/**
+ * Writes a string without Huffman coding. Frequent fields are sent by index, and for the rest the coding is not worth
+ * the time.
+ */
 function writeString(bytes: number[], text: string): void {
   writeInteger(bytes, 0x00, 0x7f, text.length);
   for (let i = 0; i < text.length; i++) {

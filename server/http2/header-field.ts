@@ -1,17 +1,17 @@
-/** What a field costs in a table or a list beside its text (RFC 7541, section 4.1). */
+/** The size that a field adds to a table or list beyond its name and value (RFC 7541, section 4.1). */
 const OVERHEAD_BYTES = 32;
 
-/** A header field. Strings hold one character (0–255) a byte, as they came. */
+/** A header field. Each character (0–255) of its strings is one byte from the wire. */
 export interface HeaderField {
   readonly name: string;
   readonly value: string;
-  /** As HPACK counts it. */
+  /** The field's size as HPACK counts it. */
   readonly size: number;
-  /** Why a request with this field is malformed. */
+  /** The reason why this field makes a request malformed, or undefined if it is valid. */
   readonly validationError: string | undefined;
 }
 
-/** Makes a field and judges it. */
+/** Creates and validates a field. */
 export function headerField(name: string, value: string): HeaderField {
   return {
     name,
@@ -22,8 +22,9 @@ export function headerField(name: string, value: string): HeaderField {
 }
 
 /**
- * What Go's servers refuse, and nothing else: etcd's clients have sent values that stricter rules do not know, like
- * `:authority: #initially=[127.0.0.1:2379]` (golang.org/x/net/http/httpguts).
+ * Returns the reason why a field is invalid, if it is. It rejects only what Go's servers reject
+ * (golang.org/x/net/http/httpguts), because etcd clients have sent values that stricter rules forbid, such as
+ * `:authority: #initially=[127.0.0.1:2379]`.
  */
 function validateField(name: string, value: string): string | undefined {
   for (let i = 0; i < value.length; i++) {

@@ -2,14 +2,14 @@ import { assert } from "../base/assert.ts";
 import type { HeaderField } from "./header-field.ts";
 import { STATIC_HEADERS } from "./static-headers.ts";
 
-/** The size of a dynamic table unless somebody asks for less. */
+/** The size of a dynamic table, unless the client requests a smaller one. */
 export const MAX_TABLE_BYTES = 4096;
-/** A field counts 32 bytes at least, so no table holds more. */
+/** Every field counts as at least 32 bytes, so no table holds more fields than this. */
 const MAX_FIELDS = MAX_TABLE_BYTES / 32;
 
-/** The fields that both sides of a connection can name by a number: the static ones, then the dynamic ones, newest first. */
+/** The HPACK index table: the static fields, followed by the dynamic fields from newest to oldest. */
 export class HeaderTable {
-  /** As long as it stays the same, each index means the same. */
+  /** Incremented on every change. Indexes keep their meaning while the version stays the same. */
   version = 0;
   readonly #fields: (HeaderField | undefined)[] = Array.from({ length: MAX_FIELDS });
   #added = 0;
@@ -17,21 +17,21 @@ export class HeaderTable {
   #size = 0;
   #maxSize = MAX_TABLE_BYTES;
 
-  /** The field at an index as HPACK counts, from 1; undefined: there is none. */
+  /** Returns the field at a 1-based HPACK index, or undefined if there is none. */
   at(index: number): HeaderField | undefined {
     if (index <= STATIC_HEADERS.length) return STATIC_HEADERS[index - 1];
     const age = index - STATIC_HEADERS.length;
     return age > this.#count ? undefined : this.#fields[(this.#added - age) % MAX_FIELDS];
   }
 
-  /** The index of a dynamic field; undefined: it is not there, or no longer. */
+  /** Returns the index of a dynamic field, or undefined if it was never added or has been evicted. */
   indexOf(field: HeaderField): number | undefined {
     for (let age = 1; age <= this.#count; age++)
       if (this.#fields[(this.#added - age) % MAX_FIELDS] === field) return STATIC_HEADERS.length + age;
     return undefined;
   }
 
-  /** Adds a field and drops the oldest ones as room is needed; one that is too large empties the table. */
+  /** Adds a field, evicting the oldest ones as needed. A field larger than the table empties it. */
   add(field: HeaderField): void {
     this.version++;
     this.#shrinkTo(this.#maxSize - field.size);
@@ -42,7 +42,7 @@ export class HeaderTable {
     this.#size += field.size;
   }
 
-  /** Changes how many bytes the dynamic fields may take. */
+  /** Sets the maximum size of the dynamic table. */
   resize(maxSize: number): void {
     assert(maxSize <= MAX_TABLE_BYTES, "the table does not exceed the advertised size");
     this.version++;
@@ -50,7 +50,7 @@ export class HeaderTable {
     this.#shrinkTo(maxSize);
   }
 
-  /** Whether there is no dynamic field. */
+  /** Whether the dynamic table is empty. */
   get isEmpty(): boolean {
     return this.#count === 0;
   }

@@ -1,8 +1,9 @@
 import { assert } from "../base/assert.ts";
 
 /**
- * HPACK's Huffman code (RFC 7541, appendix B): bits of each byte's code, and of the end mark that never appears. The code is
- * canonical, so the lengths say it all: codes of one length are consecutive numbers in the order of their bytes.
+ * HPACK's Huffman code (RFC 7541, appendix B), given as the code length of each byte and of the EOS symbol, which must
+ * never appear. The code is canonical, so the lengths define it completely: codes of equal length are consecutive
+ * numbers in symbol order.
  */
 // prettier-ignore
 const CODE_BITS = [
@@ -20,8 +21,8 @@ const EOS_SYMBOL = 256;
 const MAX_CODE_BITS = 30;
 
 /**
- * Takes eight bits at a time through a tree of tables. An entry is a symbol and how many of the eight bits it took
- * (`symbol << 4 | bits`), or the next table (its number, negative).
+ * A tree of lookup tables, each indexed by eight bits of input. An entry is either a symbol with the number of bits
+ * that it consumed (`symbol << 4 | bits`), or the negated number of the next table.
  */
 const TABLES = decodingTables();
 
@@ -52,12 +53,15 @@ function insertCode(tables: number[], symbol: number, code: number, bits: number
   tables.fill((symbol << 4) | remainingBits, first, first + (1 << (8 - remainingBits)));
 }
 
-/** The most bytes that so many encoded ones can stand for. */
+/** Returns the largest size that `encoded` bytes can decode to. */
 export function maxDecodedBytes(encoded: number): number {
   return Math.floor((encoded * 8) / 5);
 }
 
-/** Decodes [from, to) of `bytes` into `target`, which has to have room. Returns the length, or -1 if it is no valid code. */
+/**
+ * Decodes [from, to) of `bytes` into `target`, which must be large enough. Returns the decoded length, or -1 if the
+ * input is invalid.
+ */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number, target: Uint8Array): number {
   assert(target.length >= maxDecodedBytes(to - from), "the decoded symbol fits in the buffer");
   let length = 0;
@@ -83,7 +87,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number, targe
   return decodeRest(table, pending, bits, target, length);
 }
 
-/** The last bits: symbols that fit, then less than a byte of ones. */
+/** Decodes the final bits: any complete symbols, followed by less than one byte of padding with ones. */
 function decodeRest(table: number, pending: number, bits: number, target: Uint8Array, length: number): number {
   let end = length;
   let remainingBits = bits;

@@ -1,6 +1,6 @@
 /**
- * Finds out whether a silent client is still there. Time is counted in ticks of a second in which this process has run: what
- * it has slept through is not held against anybody.
+ * Detects whether a silent client is still alive. Time is counted in one-second ticks, so a pause of this process does
+ * not count against the client.
  */
 export class Keepalive {
   readonly #maxSilentTicks: number;
@@ -8,19 +8,19 @@ export class Keepalive {
   #silentTicks = 0;
   #hasPinged = false;
 
-  /** Asks after `timeMs` of silence and gives up `timeoutMs` later. */
+  /** Requests a ping after `timeMs` of silence, and declares the client dead `timeoutMs` later. */
   constructor(timeMs: number, timeoutMs: number) {
     this.#maxSilentTicks = Math.max(1, Math.ceil(timeMs / 1000));
     this.#maxAckTicks = Math.max(1, Math.ceil(timeoutMs / 1000));
   }
 
-  /** Something has come from the client. */
+  /** Records that input has arrived from the client. */
   onInput(): void {
     this.#silentTicks = 0;
     this.#hasPinged = false;
   }
 
-  /** A second has passed. */
+  /** Advances by one second. The result indicates whether the caller must send a ping or the client has timed out. */
   tick(): "ok" | "ping" | "timed-out" {
     this.#silentTicks++;
     if (this.#hasPinged) return this.#silentTicks > this.#maxAckTicks ? "timed-out" : "ok";

@@ -2,26 +2,29 @@ import { bytesOf } from "../base/byte-string.ts";
 import type { ErrorCode } from "./error-code.ts";
 import { MAX_FRAME_BYTES, Flag, FRAME_HEADER_BYTES, FrameType, writeUint32 } from "./frame.ts";
 
-/** Payloads from this length on are handed over as they are instead of being copied. */
+/** Payloads larger than this are passed on by reference instead of being copied. */
 const MAX_COPIED_BYTES = 4096;
 const INITIAL_BUFFER_BYTES = 256;
 const EMPTY = new Uint8Array(0);
 
-/** Frames that are ready to be sent, put together for one write. */
+/** Collects outgoing frames for one socket write. */
 export class Output {
-  /** Bytes that wait to be taken. */
+  /** The number of bytes that `take` would return. */
   length = 0;
   #parts: Uint8Array[] = [];
   #buffer: Uint8Array = EMPTY;
   #used = 0;
   readonly #uint32Scratch = new Uint8Array(4);
-  /** The stream of the last frame, if that is one of DATA which can still grow, and where it begins. */
+  /** The stream ID and offset of the last frame, if it is a DATA frame that can still be extended. */
   #dataStreamId = 0;
   #dataFrameOffset = 0;
-  /** What the last turn needed at once: the next one often needs as much. */
+  /** The size of the previous part. The next one is often just as large. */
   #expectedBytes = INITIAL_BUFFER_BYTES;
 
-  /** Writes a part of a body. Small parts that follow one another on a stream share a frame: a client pays for each. */
+  /**
+   * Writes a part of a body. Consecutive small parts of a stream share a frame, because each frame costs the client
+   * time.
+   */
   data(streamId: number, payload: Uint8Array): void {
     const { length } = payload;
     const isSmall = length <= MAX_COPIED_BYTES;
@@ -40,7 +43,7 @@ export class Output {
     this.length += length;
   }
 
-  /** Writes one frame. The payload may not be changed afterwards. */
+  /** Writes one frame. The caller must not modify the payload afterwards. */
   frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     this.#dataStreamId = 0;
     const isCopied = payload.length <= MAX_COPIED_BYTES;
@@ -75,13 +78,13 @@ export class Output {
     }
   }
 
-  /** A frame whose payload is one number: WINDOW_UPDATE or RST_STREAM. */
+  /** Writes a frame whose payload is one 32-bit number: WINDOW_UPDATE or RST_STREAM. */
   uint32Frame(type: number, streamId: number, value: number): void {
     writeUint32(this.#uint32Scratch, 0, value);
     this.frame(type, 0, streamId, this.#uint32Scratch);
   }
 
-  /** GOAWAY: streams after the last one are not handled; the text is for people. */
+  /** Writes a GOAWAY frame. Streams after `lastStreamId` will not be processed. `text` is human-readable debug data. */
   goAway(lastStreamId: number, code: ErrorCode, text: string): void {
     const payload = new Uint8Array(8 + text.length);
     writeUint32(payload, 0, lastStreamId);
@@ -90,7 +93,7 @@ export class Output {
     this.frame(FrameType.GOAWAY, 0, 0, payload);
   }
 
-  /** All that waits, in its order; it belongs to the caller from now on. */
+  /** Removes and returns all pending output, in order. The caller owns the returned buffers. */
   take(): readonly Uint8Array[] {
     this.#closePart();
     const parts = this.#parts;
@@ -99,7 +102,10 @@ export class Output {
     return parts;
   }
 
-  /** A small part is copied out, so that the next one finds its memory there; a large one goes with it. */
+  /**
+   * Finishes the current part. A small part is copied out so that the buffer can be reused. A large part takes the
+   * buffer with it.
+   */
   #closePart(): void {
     this.#dataStreamId = 0;
     if (this.#used === 0) return;

@@ -1,14 +1,14 @@
 import type { RequestHeaders } from "./request-headers.ts";
 import type { Stream } from "./stream.ts";
 
-/** Whom a connection tells of its requests, at once and in their order. */
+/** The callbacks through which a connection reports its requests, synchronously and in order. */
 export interface RequestEvents<Owner> {
-  /** `isEnd`: there is no body. */
+  /** Called for a new request. `isEnd` is true if it has no body. */
   onRequest(stream: Stream<Owner>, headers: RequestHeaders, isEnd: boolean): void;
-  /** A part of the body, possibly empty at its end. The bytes stay as they are. */
+  /** Called with a part of the body. The last part may be empty. The bytes remain valid after the call. */
   onData(stream: Stream<Owner>, bytes: Uint8Array, isEnd: boolean): void;
-  /** The client has given up, or the connection has ended: nothing can be sent any more. */
+  /** Called when the stream is reset or the connection is closed. Nothing more can be sent. */
   onReset(stream: Stream<Owner>): void;
-  /** Nothing of the answer waits any more. */
+  /** Called when no response data remains queued. */
   onSent(stream: Stream<Owner>): void;
 }

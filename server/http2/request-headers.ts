@@ -1,16 +1,16 @@
 import type { HeaderField } from "./header-field.ts";
 
-/** The names that begin with a colon, and that a request may have once. */
+/** The pseudo-headers that a request may have, each at most once. */
 const PSEUDO_NAMES = [":method", ":path", ":scheme", ":authority", ":protocol"];
 
-/** The headers of a request. Requests with equal headers may share one object, so nobody changes it. */
+/** The headers of a request. Requests with equal headers may share one object, so it must not be modified. */
 export class RequestHeaders {
   readonly fields: readonly HeaderField[];
-  /** As HPACK counts them. */
+  /** The total size of the fields, as HPACK counts it. */
   readonly size: number;
-  /** There were more than the list may hold. */
+  /** Whether fields were dropped because the list exceeded its size limit. */
   readonly isTruncated: boolean;
-  /** Why the request is malformed; undefined: it is not. */
+  /** The reason why the request is malformed, or undefined if it is valid. */
   readonly validationError: string | undefined;
 
   constructor(fields: readonly HeaderField[], isTruncated: boolean) {
@@ -20,14 +20,17 @@ export class RequestHeaders {
     this.validationError = validateFields(fields);
   }
 
-  /** The value of a name in lower case; the first one if there are several. */
+  /** Returns the first value of a header. `name` must be in lower case. */
   get(name: string): string | undefined {
     for (const field of this.fields) if (field.name === name) return field.value;
     return undefined;
   }
 }
 
-/** As Go's servers judge a list of headers (golang.org/x/net/http2, `checkPseudos`); what is missing is the handler's affair. */
+/**
+ * Validates a header list as Go's servers do (golang.org/x/net/http2, `checkPseudos`). Missing headers are left to the
+ * handler.
+ */
 function validateFields(fields: readonly HeaderField[]): string | undefined {
   let regularCount = 0;
   for (let i = 0; i < fields.length; i++) {

@@ -1,6 +1,6 @@
 import { headerField, type HeaderField } from "./header-field.ts";
 
-/** Names and values that both sides know from the start, in their order (RFC 7541, appendix A). */
+/** The predefined names and values, in index order (RFC 7541, appendix A). */
 const LINES = `
 :authority
 :method GET

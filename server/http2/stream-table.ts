@@ -1,12 +1,13 @@
 import { ChurnMap } from "../base/churn-map.ts";
 import type { Stream } from "./stream.ts";
 
-/** A power of two. Most connections have fewer requests under way. */
+/** Must be a power of two. Most connections have fewer open streams than this. */
 const SLOTS = 32;
 
 /**
- * Streams by their ids. Ids count up, so a stream nearly always finds the slot of its id free; only the others go into a map. The map of
- * a connection with a request now and then grows old, and the tables that it leaves behind keep calls alive that are long over.
+ * Maps IDs to streams. IDs are sequential, so a stream's slot is almost always free, and only collisions go into a map.
+ * This avoids a garbage collection problem: on a connection with occasional requests, a map is promoted to the old
+ * generation, and its discarded hash tables keep finished calls alive.
  */
 export class StreamTable<Owner> {
   readonly #slots = Array.from<Stream<Owner> | undefined>({ length: SLOTS });
@@ -22,7 +23,7 @@ export class StreamTable<Owner> {
     return stream?.id === id ? stream : this.#overflow.get(id);
   }
 
-  /** None with its id may be here. */
+  /** Adds a stream. Its ID must not already be in the table. */
   add(stream: Stream<Owner>): void {
     const slot = slotOf(stream.id);
     if (this.#slots[slot]) this.#overflow.set(stream.id, stream);
@@ -40,14 +41,14 @@ export class StreamTable<Owner> {
     } else this.#overflow.delete(id);
   }
 
-  /** In no order. Streams may be deleted meanwhile, but not added. */
+  /** Yields the streams in no particular order. During iteration, streams may be deleted but not added. */
   *values(): Generator<Stream<Owner>> {
     for (const stream of this.#slots) if (stream) yield stream;
     yield* this.#overflow.values();
   }
 }
 
-/** A client's ids are odd. */
+/** Drops the lowest bit, because a client's stream IDs are always odd. */
 function slotOf(id: number): number {
   return (id >>> 1) & (SLOTS - 1);
 }

@@ -1,27 +1,30 @@
 import type { HeaderField } from "./header-field.ts";
 
-/** One request and its answer. `Owner` is whoever handles it. */
+/** One request and its response. `Owner` is the type of its handler. */
 export class Stream<Owner> {
   readonly id: number;
-  /** For the handler alone. */
+  /** The request's handler. The HTTP/2 layer does not use this field. */
   owner: Owner | undefined;
-  /** The client has sent all that it will. */
+  /** Whether the client has finished sending the request. */
   isRequestEnded = false;
-  /** All of the answer has been handed over, though some of it may wait. */
+  /** Whether the handler has finished the response. Some of it may still be queued. */
   isResponseEnded = false;
-  /** Bytes that the client takes before it has to be asked; negative after it has taken back what it had offered. */
+  /**
+   * The bytes that may be sent before the client must enlarge the window. Negative if the client shrank the window
+   * below what was already sent.
+   */
   sendWindow: number;
   /** Bytes that the client may still send. */
   receiveWindow: number;
-  /** Bytes that have been used up here and that the client has not been told of yet. */
+  /** Bytes that have been consumed but not yet returned to the client in a WINDOW_UPDATE. */
   unacknowledgedBytes = 0;
 
-  /** What waits for the client's windows or its turn; only `DataSender` touches it. */
+  /** Data that is waiting for flow control or for other streams. Only `DataSender` accesses it. */
   waitingParts: Uint8Array[] | undefined;
   waitingBytes = 0;
-  /** Bytes of the first part that have been sent. */
+  /** The bytes of the first queued part that have been sent. */
   firstPartOffset = 0;
-  /** What ends the answer after that; undefined: nothing yet. */
+  /** The trailers to send after the queued data, or undefined if none are pending. */
   trailers: readonly HeaderField[] | undefined;
 
   constructor(id: number, sendWindow: number, receiveWindow: number) {

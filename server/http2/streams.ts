@@ -8,23 +8,26 @@ import type { RequestEvents } from "./request-events.ts";
 import { Stream } from "./stream.ts";
 import { StreamTable } from "./stream-table.ts";
 
-/** Streams that have ended here before the client knew; what still comes for them is passed over. */
+/**
+ * How many streams that this side has reset are remembered. The client may not have seen the reset yet, so late frames
+ * for them are ignored.
+ */
 const MAX_RECENTLY_RESET = 1000;
 
-/** The requests under way on a connection, and their answers. */
+/** The open streams of a connection, and the methods that send their responses. */
 export class Streams<Owner> {
-  /** The last stream that the client has begun. */
+  /** The ID of the last stream that the client has opened. */
   lastId = 0;
   readonly sender: DataSender<Owner>;
   readonly encoder = new HeaderEncoder();
   readonly #output: Output;
   readonly #events: RequestEvents<Owner>;
-  /** How far a client may be ahead of whoever reads a request. */
+  /** The receive window of a stream: how far a client may send ahead of the request's handler. */
   readonly #windowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
   #requestCount = 0;
   #open = new StreamTable<Owner>();
-  /** Those that were open when the connection ended and have not been given up yet. */
+  /** Streams that were open when the connection closed and have not been canceled yet. */
   #closed = new StreamTable<Owner>();
   readonly #recentlyReset = new Set<number>();
 
@@ -38,7 +41,7 @@ export class Streams<Owner> {
     });
   }
 
-  /** How many requests and frames of answers there have been: what a client is here for. */
+  /** The total number of requests and response frames, which measures the useful work on this connection. */
   get progress(): number {
     return this.#requestCount + this.sender.frames;
   }
@@ -63,27 +66,27 @@ export class Streams<Owner> {
     return stream;
   }
 
-  /** Begins an answer. */
+  /** Sends the response headers. */
   respond(stream: Stream<Owner>, headers: readonly HeaderField[]): void {
     if (!this.#isOpen(stream)) return;
     this.sender.frames++;
     this.#output.headers(stream.id, this.encoder.encode(headers), false);
   }
 
-  /** Sends a part of the answer's body, which may not be changed afterwards. */
+  /** Sends a part of the response body. The caller must not modify the bytes afterwards. */
   send(stream: Stream<Owner>, bytes: Uint8Array): void {
     if (!this.#isOpen(stream)) return;
     this.sender.send(stream, bytes);
   }
 
-  /** Ends an answer, with or without trailers. Without `respond` before it they are all of it. */
+  /** Ends a response, with or without trailers. If `respond` was not called, the trailers are the whole response. */
   end(stream: Stream<Owner>, trailers: readonly HeaderField[]): void {
     if (!this.#isOpen(stream)) return;
     stream.isResponseEnded = true;
     this.sender.end(stream, trailers);
   }
 
-  /** So much of a request's body has been dealt with, and the client may send as much again. */
+  /** Records that `bytes` of the request body have been processed, so that the client may send that much more. */
   markConsumed(stream: Stream<Owner>, bytes: number): void {
     stream.unacknowledgedBytes += bytes;
     if (stream.isRequestEnded || stream.unacknowledgedBytes < this.#windowBytes / 2 || !this.#isOpen(stream)) return;
@@ -92,14 +95,14 @@ export class Streams<Owner> {
     stream.unacknowledgedBytes = 0;
   }
 
-  /** Breaks a stream off; its handler is not told. */
+  /** Resets a stream without notifying its handler. */
   reset(stream: Stream<Owner>, code: ErrorCode): void {
     if (!this.#isOpen(stream)) return;
     this.sender.drop(stream);
     this.refuse(stream.id, code);
   }
 
-  /** Answers a stream with nothing but an error. */
+  /** Sends RST_STREAM for a stream ID and removes the stream. */
   refuse(id: number, code: ErrorCode): void {
     this.#open.delete(id);
     if (this.#recentlyReset.size >= MAX_RECENTLY_RESET) {
@@ -110,27 +113,27 @@ export class Streams<Owner> {
     this.#output.uint32Frame(FrameType.RST_STREAM, id, code);
   }
 
-  /** Breaks a stream off for what its client does, or does not. */
+  /** Resets a stream and notifies its handler. Used when the client misbehaves or stalls. */
   abort(stream: Stream<Owner>, code: ErrorCode): void {
     this.reset(stream, code);
     this.#events.onReset(stream);
   }
 
-  /** The client does not want a stream any more, or is gone. */
+  /** Removes a stream that the client has reset or whose connection has closed, and notifies its handler. */
   cancel(stream: Stream<Owner>): void {
     this.#open.delete(stream.id);
     this.sender.drop(stream);
     this.#events.onReset(stream);
   }
 
-  /** The connection is gone: nothing is sent any more. Its requests hear of it by `giveUpClosed`. */
+  /** Stops all sending when the connection closes. `cancelClosed` then notifies the handlers. */
   close(): void {
     this.#closed = this.#open;
     this.#open = new StreamTable();
     this.sender.dropAll();
   }
 
-  /** Gives up so many of the streams that were open in the end; whether there are more. */
+  /** Cancels up to `max` of the streams that were open when the connection closed. Returns true if more remain. */
   cancelClosed(max: number): boolean {
     let left = max;
     for (const stream of this.#closed.values()) {
@@ -141,7 +144,7 @@ export class Streams<Owner> {
     return false;
   }
 
-  /** The client's SETTINGS_INITIAL_WINDOW_SIZE, which counts for streams that are open, too. */
+  /** Applies the client's SETTINGS_INITIAL_WINDOW_SIZE, which also affects streams that are already open. */
   setClientWindow(bytes: number): void {
     const change = bytes - this.#clientWindowBytes;
     this.#clientWindowBytes = bytes;
@@ -156,7 +159,9 @@ export class Streams<Owner> {
     return this.#open.get(stream.id) === stream;
   }
 
-  /** An answer's last frame is written. A client that is still sending is told that nobody listens. */
+  /**
+   * Closes a stream after its last response frame is written. If the client is still sending, a reset makes it stop.
+   */
   #onResponseWritten(stream: Stream<Owner>): void {
     if (stream.isRequestEnded) this.#open.delete(stream.id);
     else this.refuse(stream.id, ErrorCode.NO_ERROR);

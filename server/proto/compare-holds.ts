@@ -5,7 +5,10 @@ import {
   type Compare,
 } from "./gen/rpc_pb.js";
 
-/** What compares look at of a key: numbers where they are counted, 64 bits wide in messages; the rest when it is needed. */
+/**
+ * The fields of a key that a compare can test. Counters are numbers in the store and bigints in messages. The lease and
+ * the value are read only when needed.
+ */
 export interface ComparedKey {
   readonly version: number | bigint;
   readonly createRevision: number | bigint;
@@ -17,9 +20,11 @@ export interface ComparedKey {
 const EMPTY = new Uint8Array();
 const MISSING: ComparedKey = { version: 0, createRevision: 0, modRevision: 0, lease: () => 0n, value: () => EMPTY };
 
-/** Whether a transaction's compare holds for a key that it names; undefined: there is no such key (etcd txn/txn.go). */
+/**
+ * Checks whether a transaction's compare holds for a key (etcd txn/txn.go). Pass undefined if the key does not exist.
+ */
 export function compareHolds(compare: Compare, key: ComparedKey | undefined): boolean {
-  // A missing key counts as all zeros, but a missing value is not the empty value: nothing holds for it.
+  // A missing key counts as all zeros. A missing value is not the empty value, so every value compare fails.
   if (!key && compare.target === CompareTarget.VALUE) return false;
   const order = compareWithKey(compare, key ?? MISSING);
   switch (compare.result) {
@@ -52,12 +57,12 @@ function compareWithKey(compare: Compare, key: ComparedKey): number {
       return compareBytes(key.value(), targetUnion.case === "value" ? targetUnion.value : EMPTY);
     }
     default:
-      // etcd compares nothing for a target that it does not know.
+      // etcd treats an unknown target as equal.
       return 0;
   }
 }
 
-/** What is compared with; 0 where the request has another member of the union set, or none. */
+/** Returns the number to compare with, or 0 if the request sets another member of the oneof, or none. */
 function expectedNumber(compare: Compare, name: "version" | "createRevision" | "modRevision" | "lease"): bigint {
   const { targetUnion } = compare;
   return targetUnion.case === name ? targetUnion.value : 0n;

@@ -1,16 +1,16 @@
 import { fromBinary, type BinaryReadOptions, type DescMessage, type MessageShape } from "@bufbuild/protobuf";
 import { scanMessage } from "./message-scan.ts";
 
-/** A field number that no message with a union uses, and whose tag needs only the first byte that any tag has. */
+/** A field number that no message with a oneof uses. Its tag fits in one byte, so it can overwrite any other tag. */
 export const UNUSED_FIELD = 15;
 
-/** The bit of a byte that says that the number goes on in the next one. */
+/** The bit that marks a varint as continuing in the next byte. */
 const CONTINUATION_BIT = 0x80;
 
 /**
- * Reads a client's request as etcd does, where the generated decoder is more lenient: a known field with another wire type
- * makes it unreadable, and the last member of a union that is set more than once counts, and nothing of those before it.
- * Throws for bytes that are no such message.
+ * Decodes a client's request as etcd does, which is stricter than the generated decoder. A known field with the wrong
+ * wire type is an error. If a oneof is set more than once, the last member wins and earlier ones are not merged into
+ * it. Throws if the bytes are not a valid message of this type.
  */
 export function decodeRequest<T extends DescMessage>(
   type: T,
@@ -20,10 +20,10 @@ export function decodeRequest<T extends DescMessage>(
   const { replacedTags } = scanMessage(type, bytes);
   if (replacedTags.length === 0) return fromBinary(type, bytes, options);
   const patched = Uint8Array.from(bytes);
-  // Fields that nobody knows are passed over.
+  // Turn each replaced member into an unknown field, which the decoder skips.
   for (const offset of replacedTags) {
     patched[offset] = (UNUSED_FIELD << 3) | ((patched[offset] ?? 0) & (CONTINUATION_BIT | 7));
-    // A tag may be longer than it has to be.
+    // A tag may be encoded in more bytes than necessary.
     for (let next = offset; ((patched[next] ?? 0) & CONTINUATION_BIT) !== 0; next++)
       patched[next + 1] = (patched[next + 1] ?? 0) & CONTINUATION_BIT;
   }

@@ -8,35 +8,36 @@ import { canFastEncodeTxn, readTxn, txnSize, writeTxn } from "./txn-codec.ts";
 import { lengthDelimitedSize, numberFieldSize, WireWriter, type WireReader } from "./wire.ts";
 
 /*
- * Puts and transactions as entries of the log: etcdserverpb.InternalRaftRequest with the request in it and a header. Bytes and
- * values are those of the generated codecs, at a tenth of the time. Whatever is out of the ordinary is left to these.
+ * A fast codec for log entries that hold a put or a transaction: an etcdserverpb.InternalRaftRequest with the request
+ * and a header. It produces the same bytes and values as the generated codec in a tenth of the time. Unusual input is
+ * left to the generated codec.
  */
 
 const TAG = { put: 0x22, txn: 0x32, header: 802 } as const;
 /** The header's tag takes two bytes. */
 const HEADER_TAG_BYTES = [0xa2, 0x06] as const;
 const HEADER = { id: 0x08, username: 0x12, authRevision: 0x18 } as const;
-/** Other names are left to the generated codecs. */
+/** Usernames with other characters are left to the generated codec. */
 const PRINTABLE_ASCII = /^[\x20-\x7e]*$/;
 
-/** Entries live about equally long: in raft's log, until the store has them. */
+/** Entries share a slab because they have similar lifetimes: they stay in the Raft log until the store has them. */
 const entrySlab = new Slab();
 
-/** Which request it is, and in whose name it is made. */
+/** The ID of a request and the user who made it. */
 export interface EntryOrigin {
   readonly id: bigint;
-  /** Empty as long as authentication is off. */
+  /** Empty while authentication is disabled. */
   readonly username: string;
   readonly authRevision: bigint;
 }
 
-/** A put; undefined: the generated codec has to write it. */
+/** Encodes a put as a log entry. Returns undefined if the generated codec must encode it. */
 export function encodePutEntry(put: PutRequest, origin: EntryOrigin): Uint8Array | undefined {
   if (put.$unknown || !isPrintableAscii(origin.username)) return undefined;
   return encodeEntry(TAG.put, put, putSize(put), writePut, origin);
 }
 
-/** The same for a transaction. */
+/** Encodes a transaction as a log entry. Returns undefined if the generated codec must encode it. */
 export function encodeTxnEntry(txn: TxnRequest, origin: EntryOrigin): Uint8Array | undefined {
   if (!isPrintableAscii(origin.username)) return undefined;
   const wire = cachedWireBytes(txn);
@@ -48,7 +49,10 @@ export function encodeTxnEntry(txn: TxnRequest, origin: EntryOrigin): Uint8Array
   return canFastEncodeTxn(txn) ? encodeEntry(TAG.txn, txn, txnSize(txn), writeTxn, origin) : undefined;
 }
 
-/** The request in an entry of one of these kinds, or etcd's for the same; undefined: it is something else. */
+/**
+ * Decodes a put or transaction entry, whether this codec or etcd wrote it. Returns undefined if the generated codec
+ * must decode the entry.
+ */
 export function tryFastDecodeEntry(data: Uint8Array): InternalRaftRequest | undefined {
   const [tag] = data;
   return tag === TAG.put || tag === TAG.txn ? (takeCachedRequest(data) ?? tryFastDecode(data, readEntry)) : undefined;
@@ -107,7 +111,7 @@ function readOrigin(reader: WireReader): InternalRaftRequest | undefined {
   return isPrintableAscii(username) ? createEntryRequest({ id, username, authRevision }) : undefined;
 }
 
-/** Most are empty, and that is known sooner. */
+/** Tests for the empty name first, because that is the common case and is faster than the regular expression. */
 function isPrintableAscii(name: string): boolean {
   return name === "" || PRINTABLE_ASCII.test(name);
 }

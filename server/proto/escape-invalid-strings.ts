@@ -2,12 +2,12 @@ import { ScalarType, type DescMessage } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { utf8Text } from "../base/utf8-text.ts";
 
-/** No request has a string deeper in it. */
+/** No request has a string nested deeper than this. */
 const MAX_DEPTH = 4;
 
 /**
- * A message in which each string that is not UTF-8 has become its `readableText`, so that two names stay two.
- * Throws for bytes that are no message.
+ * Re-encodes a message, replacing each string that is not valid UTF-8 with the result of `decodeOrEscapeUtf8`, so that
+ * distinct names stay distinct. Throws if the bytes are not a valid message.
  */
 export function escapeInvalidStrings(type: DescMessage, bytes: Uint8Array, depth = 0): Uint8Array {
   if (depth > MAX_DEPTH) return bytes;
@@ -24,7 +24,7 @@ export function escapeInvalidStrings(type: DescMessage, bytes: Uint8Array, depth
   return writer.finish();
 }
 
-/** The text in these bytes, or U+FFFD and the bytes in hexadecimal if they are not UTF-8. */
+/** Decodes UTF-8. For invalid input, returns U+FFFD followed by the bytes in hexadecimal. */
 export function decodeOrEscapeUtf8(bytes: Uint8Array): string {
   return utf8Text(bytes) ?? `\uFFFD${Buffer.from(bytes).toString("hex")}`;
 }

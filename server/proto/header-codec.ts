@@ -3,27 +3,27 @@ import { lengthDelimitedSize, numberFieldSize, WireWriter } from "./wire.ts";
 
 const TAG = { clusterId: 0x08, memberId: 0x10, revision: 0x18, raftTerm: 0x20 } as const;
 
-/** The header is field 1 of every answer. */
+/** The header is field 1 of every response. */
 const FIELD_TAG = 0x0a;
 
-/** Bytes of a header as the field of an answer. */
+/** Returns the encoded size of a header as a response field, including its tag and length. */
 export function headerFieldSize(header: ResponseHeader): number {
   return lengthDelimitedSize(headerSize(header));
 }
 
-/** Writes a header as the field of an answer. */
+/** Writes a header as a response field. */
 export function writeHeaderField(writer: WireWriter, header: ResponseHeader): void {
   writer.byte(FIELD_TAG);
   writer.varint(headerSize(header));
   writeHeader(writer, header);
 }
 
-/** Bytes of a header, without any prefix. */
+/** Returns the encoded size of a header, without tag or length. */
 function headerSize({ clusterId, memberId, revision, raftTerm }: ResponseHeader): number {
   return numberFieldSize(clusterId) + numberFieldSize(memberId) + numberFieldSize(revision) + numberFieldSize(raftTerm);
 }
 
-/** Writes a header as the generated codec does: zeros are left out. */
+/** Writes a header as the generated codec does, omitting zero fields. */
 function writeHeader(writer: WireWriter, header: ResponseHeader): void {
   writer.numberField(TAG.clusterId, header.clusterId);
   writer.numberField(TAG.memberId, header.memberId);
@@ -31,7 +31,7 @@ function writeHeader(writer: WireWriter, header: ResponseHeader): void {
   writer.numberField(TAG.raftTerm, header.raftTerm);
 }
 
-/** The bytes of etcdserverpb.ResponseHeader. */
+/** Encodes an etcdserverpb.ResponseHeader. */
 export function encodeHeader(header: ResponseHeader): Uint8Array {
   const writer = new WireWriter(new Uint8Array(headerSize(header)));
   writeHeader(writer, header);

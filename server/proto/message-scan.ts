@@ -3,37 +3,38 @@ import { WireError } from "./wire-error.ts";
 import { WireType } from "./wire.ts";
 
 /**
- * What a decoder makes an object for: messages in messages, elements of lists, fields that nobody knows. A million of them fit
- * into a request, and would hold the event loop for seconds. 50,000 operations of a transaction have half as many.
+ * The most objects that decoding a message may create. Nested messages, list elements and unknown fields each count as
+ * one. A million of them fit into a request and would block the event loop for seconds. A transaction with 50,000
+ * operations needs half of this limit.
  */
 const MAX_OBJECTS = 200_000;
-/** What one of them takes, roughly. */
+/** The approximate memory that one decoded object uses. */
 const OBJECT_BYTES = 200;
-/** An older way to put fields into fields, of which the API makes no use. */
+/** Groups are a deprecated way to nest fields. The API does not use them. */
 const GROUP_START = 3;
 const GROUP_END = 4;
 const MAX_TAG = 0xffff_ffff;
-/** The decoder goes no deeper than the nesting of transactions that is let through. */
+/** The scan stops at this depth. The decoder goes no deeper than the permitted nesting of transactions. */
 const MAX_DEPTH = 1000;
 
-/** What a message is like, found out without making any of its parts. */
+/** Properties of an encoded message, determined without decoding it. */
 export interface MessageScan {
-  /** No more are counted than matter. */
+  /** Whether the object limit is exceeded. Counting stops at that limit. */
   readonly hasTooManyObjects: boolean;
-  /** What it takes once it has been decoded. */
+  /** The estimated memory that the decoded message uses. */
   readonly decodedBytes: number;
-  /** Where the tags of those members of a union are that a later member replaces. */
+  /** The tag offsets of oneof members that a later member replaces. */
   readonly replacedTags: readonly number[];
 }
 
-/** Whether a message would take too long to decode. */
+/** Checks whether a message would take too long to decode. */
 export function hasTooManyObjects(type: DescMessage, bytes: Uint8Array): boolean {
   return bytes.length > MAX_OBJECTS && scanMessage(type, bytes).hasTooManyObjects;
 }
 
 /**
- * Throws a WireError for a known field with a wire type that is not its own, a tag that cannot be, and a field that goes beyond its
- * message. What else is malformed is the decoder's affair.
+ * Scans a message without decoding it. Throws a WireError for a known field with the wrong wire type, for an illegal
+ * tag, and for a field that extends beyond its message. Other errors are left to the decoder.
  */
 export function scanMessage(type: DescMessage, bytes: Uint8Array): MessageScan {
   const scanner = new MessageScanner(bytes);
@@ -46,7 +47,7 @@ export function scanMessage(type: DescMessage, bytes: Uint8Array): MessageScan {
   };
 }
 
-/** One walk over the fields of a message. */
+/** Scans the fields of an encoded message once. */
 class MessageScanner {
   objectCount = 0;
   readonly replacedTags: number[] = [];
@@ -79,7 +80,7 @@ class MessageScanner {
     if (this.#offset > limit) throw unexpectedEof();
   }
 
-  /** Passes over a group: what is in it are no fields of the message. */
+  /** Skips a group. The fields inside it do not belong to the message. */
   #skipGroup(limit: number): void {
     for (let depth = 1; depth > 0 && this.objectCount <= MAX_OBJECTS;) {
       if (this.#offset >= limit) throw unexpectedEof();
@@ -105,14 +106,17 @@ class MessageScanner {
       if (field.fieldKind !== "list") this.objectCount++;
       this.scanFields(field.message, end, depth);
     } else if (known?.isPackable === true) {
-      // All such lists of the API are of varints.
+      // All packed lists in the API hold varints.
       if (length > 0 && (this.#bytes[end - 1] ?? 0) >= 0x80) throw unexpectedEof();
       this.objectCount += length;
     }
     this.#offset = end;
   }
 
-  /** The decoder keeps the lower 32 bits of a tag or a length, and would go another way than this walk. */
+  /**
+   * Rejects oversized tags. The decoder keeps only the lower 32 bits of a tag or length, so it would diverge from this
+   * scan.
+   */
   #readTag(): number {
     const tag = this.#readVarint();
     if (!(tag <= MAX_TAG)) throw new WireError("illegal tag");
@@ -136,7 +140,10 @@ class MessageScanner {
   }
 }
 
-/** The decoder would go on from where the field ends, beyond its message, and meet other fields than the walk. */
+/**
+ * Creates the error for a field that overruns its message. The decoder would continue from the end of that field and
+ * see different fields than the scan.
+ */
 function unexpectedEof(): WireError {
   return new WireError("unexpected EOF");
 }
@@ -144,7 +151,7 @@ function unexpectedEof(): WireError {
 interface KnownField {
   readonly field: DescField;
   readonly wireType: number;
-  /** A list of numbers may also come as one string of bytes. */
+  /** Whether the field is a list of numbers, which may also arrive packed into one byte string. */
   readonly isPackable: boolean;
 }
 

@@ -16,17 +16,23 @@ import { readTxn, readTxnInSlices } from "./txn-codec.ts";
 import { WireError } from "./wire-error.ts";
 import { WireReader } from "./wire.ts";
 
-/** Messages within messages in a client's txn: two a level, and etcd's limit of operations lets 128 levels through. */
+/**
+ * The nesting limit for a client's transaction. Each level takes two messages, and etcd's operation limit allows 128
+ * levels.
+ */
 const MAX_TXN_DEPTH = 300;
-/** The same in the log, where a txn has a message around it: what was let in has to be read again, on every member. */
+/**
+ * The nesting limit for a log entry, which wraps the transaction in another message. It is higher, because every member
+ * must be able to decode any request that was accepted.
+ */
 const MAX_ENTRY_DEPTH = 1000;
 
-/** A txn as a client sent it. */
+/** Decodes a transaction from a client. */
 export function decodeTxn(bytes: Uint8Array): TxnRequest {
   return finishTxnDecode(bytes, tryFastDecode(bytes, readTxn));
 }
 
-/** The same with pauses. What is out of the ordinary is read without any. */
+/** Decodes a transaction in time slices. Unusual input falls back to the generated codec, which does not yield. */
 export function* decodeTxnInSlices(bytes: Uint8Array): Slices<TxnRequest> {
   let fastResult: TxnRequest | undefined;
   try {
@@ -44,9 +50,12 @@ function finishTxnDecode(bytes: Uint8Array, fastResult: TxnRequest | undefined):
 }
 
 /**
- * The request in an entry of the log. Where etcd 3.5 leads, some entries are a request of the 2.x API with nothing around it:
- * the cluster's first version, and members' names. It is told by its text, which is no message. etcd 3.6 lets names in that are
- * not UTF-8, and applies them: so must we.
+ * Decodes the request in a log entry.
+ *
+ * Under an etcd 3.5 leader, some entries are bare v2 API requests: the cluster's initial version and member names. Such
+ * an entry is recognized because its string field does not parse as a message.
+ *
+ * etcd 3.6 accepts and applies names that are not valid UTF-8, so this member must apply them too.
  */
 export function decodeEntryRequest(data: Uint8Array): InternalRaftRequest {
   const fastResult = tryFastDecodeEntry(data);

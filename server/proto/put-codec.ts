@@ -6,20 +6,20 @@ import { tryFastDecode } from "./try-fast-decode.ts";
 import { bytesFieldSize, numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
 
 /*
- * What a client sends for a put, and what it gets. Bytes and values are those of the generated codecs, at a tenth of the time.
- * Whatever is out of the ordinary, like fields that nobody knows, is left to these.
+ * A fast codec for put requests and responses. It produces the same bytes and values as the generated codec in a tenth
+ * of the time. Unusual input, such as unknown fields, is left to the generated codec.
  */
 
 const TAG = { key: 0x0a, value: 0x12, lease: 0x18, prevKv: 0x20, ignoreValue: 0x28, ignoreLease: 0x30 } as const;
 
 const EMPTY = new Uint8Array(0);
 
-/** Reads etcdserverpb.PutRequest; key and value are views on the bytes. */
+/** Decodes an etcdserverpb.PutRequest. The key and value are views of the input. */
 export function decodePut(bytes: Uint8Array): PutRequest {
   return tryFastDecode(bytes, readPut) ?? decodeRequest(PutRequestSchema, bytes);
 }
 
-/** The bytes of etcdserverpb.PutResponse. */
+/** Encodes an etcdserverpb.PutResponse. */
 export function encodePutResponse(response: PutResponse): Uint8Array {
   const { header, prevKv } = response;
   if (!header || prevKv) return toBinary(PutResponseSchema, response);
@@ -28,7 +28,7 @@ export function encodePutResponse(response: PutResponse): Uint8Array {
   return writer.buffer;
 }
 
-/** The put that a reader is at; undefined: it holds something out of the ordinary. */
+/** Reads a put at the reader's position. Returns undefined if it has an unexpected field. */
 export function readPut(reader: WireReader): PutRequest | undefined {
   const put: PutRequest = {
     $typeName: "etcdserverpb.PutRequest",
@@ -52,7 +52,7 @@ export function readPut(reader: WireReader): PutRequest | undefined {
   return put;
 }
 
-/** Bytes of a put, without any prefix. */
+/** Returns the encoded size of a put, without tag or length. */
 export function putSize({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): number {
   const flags = (prevKv ? 2 : 0) + (ignoreValue ? 2 : 0) + (ignoreLease ? 2 : 0);
   return bytesFieldSize(key) + bytesFieldSize(value) + numberFieldSize(lease) + flags;

@@ -9,11 +9,11 @@ import {
 import { bigVarintSize, varintSize, WireReader, WireWriter } from "./wire.ts";
 
 /**
- * The bytes of raftpb's membership changes, which are the data of log entries: scalars are written even when
- * zero, the context unless it is undefined. Tags appear as the byte `field << 3 | wire type`.
+ * The codec for raftpb's membership changes, which are stored as the data of log entries. Scalars are written even when
+ * zero. The context is written unless it is undefined. Tags appear as the byte `field << 3 | wire type`.
  */
 
-/** The data of an entry of type ConfChange. */
+/** Encodes the data of a ConfChange entry. */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   const size = 4 + bigVarintSize(change.id) + bigVarintSize(change.nodeId) + contextSize(change.context);
   const writer = new WireWriter(new Uint8Array(size));
@@ -27,7 +27,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   return writer.buffer;
 }
 
-/** The data of an entry of type ConfChangeV2. */
+/** Encodes the data of a ConfChangeV2 entry. */
 export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   let size = 2 + contextSize(change.context);
   for (const single of change.changes) size += 2 + singleSize(single);
@@ -64,7 +64,7 @@ export function decodeConfChange(bytes: Uint8Array = new Uint8Array()): ConfChan
   return { id, type, nodeId, context };
 }
 
-/** Reads a ConfChangeV2; no bytes at all mean "leave the joint configuration". */
+/** Reads a ConfChangeV2. Empty input means "leave the joint configuration". */
 export function decodeConfChangeV2(bytes: Uint8Array = new Uint8Array()): ConfChangeV2 {
   const reader = new WireReader(bytes);
   let transition: ConfChangeTransition = ConfChangeTransition.Auto;

@@ -1,11 +1,9 @@
 import type { ConfState, Snapshot, SnapshotMetadata } from "./raft-message.ts";
 import { bigVarintSize, lengthDelimitedSize, readNested, varintSize, WireReader, WireWriter } from "./wire.ts";
 
-/**
- * The bytes of raftpb's snapshots and of what they say of the log and of the members, by the rules of `raft-codec.ts`.
- */
+/** The codec for raftpb's Snapshot, SnapshotMetadata and ConfState. It follows the rules in `raft-codec.ts`. */
 
-/** Thrown away after reading, when the field was absent. */
+/** The default for an absent field. */
 const NO_CONF_STATE: ConfState = {
   voters: [],
   learners: [],
@@ -19,13 +17,13 @@ const NO_METADATA: SnapshotMetadata = {
   term: 0,
 };
 
-/** Bytes of a snapshot, without any prefix. */
+/** Returns the encoded size of a snapshot, without tag or length. */
 export function snapshotSize(snapshot: Snapshot): number {
   const metadata = lengthDelimitedSize(metadataSize(snapshot.metadata));
   return snapshot.data === undefined ? metadata : metadata + lengthDelimitedSize(snapshot.data.length);
 }
 
-/** Writes a snapshot into a buffer that has room for `snapshotSize`. */
+/** Writes a snapshot. The buffer must have `snapshotSize` bytes free. */
 export function writeSnapshot(writer: WireWriter, snapshot: Snapshot): void {
   if (snapshot.data !== undefined) {
     writer.byte(0x0a);
@@ -96,7 +94,7 @@ function writeConfState(writer: WireWriter, state: ConfState): void {
   writer.byte(state.autoLeave ? 1 : 0);
 }
 
-/** The bytes of raftpb.ConfState. */
+/** Encodes a raftpb.ConfState. */
 export function encodeConfState(state: ConfState): Uint8Array {
   const writer = new WireWriter(new Uint8Array(confStateSize(state)));
   writeConfState(writer, state);
@@ -123,7 +121,10 @@ function readConfState(reader: WireReader): ConfState {
   return { voters, learners, votersOutgoing, learnersNext, autoLeave };
 }
 
-/** etcd writes repeated ids one by one, but every protobuf reader must take the packed form too. */
+/**
+ * Reads a packed list of IDs. etcd writes them one by one, but every protobuf reader must also accept the packed
+ * encoding.
+ */
 function pushPacked(reader: WireReader, ids: bigint[]): void {
   const outer = reader.enter();
   while (!reader.done) ids.push(reader.bigVarint());

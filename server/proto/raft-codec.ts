@@ -4,18 +4,18 @@ import { WireError } from "./wire-error.ts";
 import { bigVarintSize, lengthDelimitedSize, readNested, varintSize, WireReader, WireWriter } from "./wire.ts";
 
 /**
- * The bytes of raftpb, equal to those of etcd (raft v3.6.0): scalars are written even when zero, byte strings
- * unless they are undefined, repeated numbers one by one, all in ascending order of their field numbers.
- * Tags appear as the byte `field << 3 | wire type`. Byte strings that are read are views on the input.
+ * The codec for raftpb, byte for byte equal to etcd's (raft v3.6.0). Scalars are written even when zero, byte strings
+ * unless they are undefined, and repeated numbers one by one. Fields are written in ascending order. Tags appear as the
+ * byte `field << 3 | wire type`. Decoded byte strings are views of the input.
  */
 
-/** Bytes of an entry, without any prefix. */
+/** Returns the encoded size of an entry, without tag or length. */
 export function entrySize(entry: Entry): number {
   const fixed = 4 + varintSize(entry.term) + varintSize(entry.index);
   return entry.data === undefined ? fixed : fixed + lengthDelimitedSize(entry.data.length);
 }
 
-/** Writes an entry into a buffer that has room for `entrySize`. */
+/** Writes an entry. The buffer must have `entrySize` bytes free. */
 export function writeEntry(writer: WireWriter, entry: Entry): void {
   writer.byte(0x08);
   writer.byte(entry.type);
@@ -29,7 +29,7 @@ export function writeEntry(writer: WireWriter, entry: Entry): void {
   }
 }
 
-/** The bytes of raftpb.Entry. */
+/** Encodes a raftpb.Entry. */
 export function encodeEntry(entry: Entry): Uint8Array {
   const writer = new WireWriter(new Uint8Array(entrySize(entry)));
   writeEntry(writer, entry);
@@ -58,7 +58,7 @@ function readEntry(reader: WireReader): Entry {
   return { type, term, index, data };
 }
 
-/** Bytes of a message, without any prefix. */
+/** Returns the encoded size of a message, without tag or length. */
 export function messageSize(message: Message): number {
   let size = 12 + bigVarintSize(message.to) + bigVarintSize(message.from) + varintSize(message.term);
   size += varintSize(message.logTerm) + varintSize(message.index) + varintSize(message.commit);
@@ -70,7 +70,7 @@ export function messageSize(message: Message): number {
   return size;
 }
 
-/** Writes a message into a buffer that has room for `messageSize`. */
+/** Writes a message. The buffer must have `messageSize` bytes free. */
 export function writeMessage(writer: WireWriter, message: Message): void {
   writer.byte(0x08);
   writer.byte(message.type);
@@ -117,7 +117,7 @@ function writeMessageEnd(writer: WireWriter, message: Message): void {
   }
 }
 
-/** The bytes of raftpb.Message. */
+/** Encodes a raftpb.Message. */
 export function encodeMessage(message: Message): Uint8Array {
   const writer = new WireWriter(new Uint8Array(messageSize(message)));
   writeMessage(writer, message);
@@ -215,7 +215,7 @@ function isMessageType(type: number): type is MessageType {
   return type <= MessageType.ForgetLeader;
 }
 
-/** The bytes of raftpb.HardState. */
+/** Encodes a raftpb.HardState. */
 export function encodeHardState(state: HardState): Uint8Array {
   const size = 3 + varintSize(state.term) + bigVarintSize(state.vote) + varintSize(state.commit);
   const writer = new WireWriter(new Uint8Array(size));

@@ -1,15 +1,15 @@
 import type { Index, NodeId, Term } from "../base/ids.ts";
 
 /**
- * The messages of etcd's package raftpb, as plain data: counters are numbers, ids are bigints.
- * Their bytes are made and read by `raft-codec.ts`; field numbers are listed in `raftpb.proto`.
+ * The messages of etcd's raftpb package as plain data. Counters are numbers and IDs are bigints. `raft-codec.ts`
+ * encodes and decodes them, and `raftpb.proto` lists the field numbers.
  */
 
 /** EntryType of raftpb. */
 export const EntryType = { Normal: 0, ConfChange: 1, ConfChangeV2: 2 } as const;
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
-/** MessageType of raftpb; the ones marked local never travel between members. */
+/** MessageType of raftpb. Types marked local are never sent between members. */
 export const MessageType = {
   Hup: 0, // local
   Beat: 1, // local
@@ -93,7 +93,7 @@ export interface Message {
   readonly rejectHint: Index;
   readonly context: Uint8Array | undefined;
   readonly vote: NodeId;
-  /** Answers to a local storage message, to be delivered once it is done; never sent to peers. */
+  /** Responses to deliver once a local storage message has been processed. This field is never sent to peers. */
   readonly responses: readonly Message[];
 }
 

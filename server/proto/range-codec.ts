@@ -21,14 +21,16 @@ const TAG = {
 const EMPTY = new Uint8Array(0);
 
 /**
- * Reads etcdserverpb.RangeRequest, with the value of the generated codec at a tenth of its time. Sort orders, filters by revision
- * and whatever is out of the ordinary are left to that.
+ * Decodes an etcdserverpb.RangeRequest to the same value as the generated codec in a tenth of the time. Sort orders,
+ * revision filters and other uncommon fields are left to the generated codec.
  */
 export function decodeRange(bytes: Uint8Array): RangeRequest {
   return tryFastDecode(bytes, readRange) ?? decodeRequest(RangeRequestSchema, bytes);
 }
 
-/** The range that a reader is at; undefined: it holds something out of the ordinary. */
+/**
+ * Reads a range request at the reader's position. Returns undefined if it has a field that this reader does not handle.
+ */
 export function readRange(reader: WireReader): RangeRequest | undefined {
   const range: RangeRequest = {
     $typeName: "etcdserverpb.RangeRequest",
@@ -58,7 +60,7 @@ export function readRange(reader: WireReader): RangeRequest | undefined {
   return range;
 }
 
-/** Bytes of a range, without any prefix. */
+/** Returns the encoded size of a range request, without tag or length. */
 export function rangeSize(range: RangeRequest): number {
   const { limit, revision, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
   let size = bytesFieldSize(range.key) + bytesFieldSize(range.rangeEnd);

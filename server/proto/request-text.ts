@@ -36,7 +36,7 @@ function* textTokens(schema: DescMessage, message: object): Generator<string> {
   }
 }
 
-/** Undefined for a field that is not set. */
+/** Returns a field's value, or undefined if it is not set. */
 function fieldValue({ oneof, localName }: DescField, message: Readonly<Record<string, unknown>>): unknown {
   if (oneof) {
     const chosen = message[oneof.localName] as { readonly case?: string; readonly value?: unknown } | undefined;

@@ -1,24 +1,27 @@
 import type { RangeRequest } from "./gen/rpc_pb.js";
 
-/** Which revisions the keys have that a read lets through, both ends included; a bound of zero is none. */
+/** The revision filters of a range request. Bounds are inclusive, and zero means no bound. */
 export type RevisionBounds = Pick<
   RangeRequest,
   "minModRevision" | "maxModRevision" | "minCreateRevision" | "maxCreateRevision"
 >;
 
-/** The revisions of a key; numbers where they are counted, 64 bits wide in messages. */
+/** The revisions of a key. They are numbers in the store and bigints in messages. */
 interface KeyRevisions {
   readonly modRevision: number | bigint;
   readonly createRevision: number | bigint;
 }
 
-/** Whether there is a bound at all: without one no key need be looked at. */
+/** Checks whether any bound is set. If none is, the caller can skip filtering. */
 export function hasRevisionBounds(bounds: RevisionBounds): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = bounds;
   return minModRevision !== 0n || maxModRevision !== 0n || minCreateRevision !== 0n || maxCreateRevision !== 0n;
 }
 
-/** Whether a read with these bounds shows a key; it counts the key in any case (etcd txn/range.go). */
+/**
+ * Checks whether a key passes the filters. A key that is filtered out is still included in the count (etcd
+ * txn/range.go).
+ */
 export function isWithinRevisionBounds(bounds: RevisionBounds, { modRevision, createRevision }: KeyRevisions): boolean {
   return (
     isBetween(modRevision, bounds.minModRevision, bounds.maxModRevision) &&

@@ -1,7 +1,7 @@
-/** A message on the wire in two parts, of which the second one is that of other messages, too. Neither may be changed. */
+/** An encoded message in two parts. The second part is shared with other messages. Neither part may be modified. */
 export interface SharedEncoding {
   readonly own: Uint8Array;
   readonly shared: Uint8Array;
-  /** How many bytes were made for this message: the first one makes the shared part, too. */
+  /** The bytes allocated for this message. The shared part counts only for the first message that uses it. */
   readonly allocatedBytes: number;
 }

@@ -1,7 +1,10 @@
 import { WireReader } from "./wire.ts";
 import { WireError } from "./wire-error.ts";
 
-/** What a hand-written reader makes of the bytes; undefined: they hold something out of the ordinary, or are no such message. */
+/**
+ * Decodes bytes with a hand-written reader. Returns undefined if they are malformed or hold something that the reader
+ * does not support.
+ */
 export function tryFastDecode<T>(bytes: Uint8Array, read: (reader: WireReader) => T | undefined): T | undefined {
   try {
     return read(new WireReader(bytes));

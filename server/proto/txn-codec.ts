@@ -12,8 +12,8 @@ import {
 } from "./wire.ts";
 
 /*
- * etcdserverpb.TxnRequest by hand: comparisons, puts, ranges and deletions, which are most of a Kubernetes' writes, and
- * transactions among them, which may hold tens of thousands of operations.
+ * A hand-written codec for etcdserverpb.TxnRequest. It handles comparisons, puts, ranges and deletes, which make up
+ * most of Kubernetes' writes. It also handles nested transactions, which may hold tens of thousands of operations.
  */
 
 const TAG = { compare: 0x0a, success: 0x12, failure: 0x1a } as const;
@@ -32,18 +32,24 @@ const COMPARE_TAG = {
 } as const;
 /** The tag of a comparison's last field takes two bytes. */
 const RANGE_END_TAG_BYTES = [0x82, 0x04] as const;
-/** Enums are read here only if they take one byte and mean something. */
+/** The largest known enum value. Larger values are left to the generated codec. */
 const MAX_ENUM = 4;
 
-/** Transactions within each other, the outermost included: a size is worked out anew at each level above. */
+/**
+ * The deepest nesting of transactions, including the outermost. It is limited because each enclosing level computes the
+ * size of a nested transaction again.
+ */
 const MAX_LEVELS = 8;
 
-/** Operations and comparisons that are read between two pauses. */
+/** The number of operations and comparisons that are read in one time slice. */
 const ITEMS_PER_SLICE = 1000;
 
 const EMPTY = new Uint8Array(0);
 
-/** Reads a transaction, its keys and values as views on the bytes; undefined: it is left to the generated codec. */
+/**
+ * Reads a transaction. Its keys and values are views of the input. Returns undefined if the generated codec must decode
+ * it.
+ */
 export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | undefined {
   if (levels === 0) return undefined;
   const txn = emptyTxn();
@@ -57,7 +63,7 @@ export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | u
   return txn;
 }
 
-/** The same with pauses, for one of thousands of operations. */
+/** Like `readTxn`, but yields between time slices. Meant for transactions with thousands of operations. */
 export function* readTxnInSlices(
   reader: WireReader,
   levels = MAX_LEVELS,
@@ -96,7 +102,7 @@ function emptyTxn(): TxnRequest {
   return { $typeName: "etcdserverpb.TxnRequest", compare: [], success: [], failure: [] };
 }
 
-/** False: there is none. */
+/** Adds a comparison or operation to the transaction. Returns false if `item` is undefined. */
 function addItem(txn: TxnRequest, tag: number, item: Compare | RequestOp | undefined): boolean {
   if (!item) return false;
   if (item.$typeName === "etcdserverpb.Compare") txn.compare.push(item);
@@ -104,13 +110,13 @@ function addItem(txn: TxnRequest, tag: number, item: Compare | RequestOp | undef
   return true;
 }
 
-/** Whether the writer here knows all that is in a transaction. */
+/** Checks whether `writeTxn` can encode everything in a transaction. */
 export function canFastEncodeTxn({ $unknown, compare, success, failure }: TxnRequest, levels = MAX_LEVELS): boolean {
   if (levels === 0 || $unknown || compare.some((comparison) => comparison.$unknown)) return false;
   return success.every((op) => canFastEncodeOp(op, levels)) && failure.every((op) => canFastEncodeOp(op, levels));
 }
 
-/** Bytes of a transaction, without any prefix. */
+/** Returns the encoded size of a transaction, without tag or length. */
 export function txnSize({ compare, success, failure }: TxnRequest): number {
   let size = 0;
   for (const comparison of compare) size += lengthDelimitedSize(compareSize(comparison));
@@ -133,7 +139,7 @@ function readOp(reader: WireReader, levels: number): RequestOp | undefined {
   let request: RequestOp["request"] = { case: undefined };
   while (!reader.done) {
     const tag = reader.tag();
-    // A second one would be merged with the first.
+    // A second request would have to be merged with the first, so leave that to the generated codec.
     if (request.case !== undefined || (tag & 7) !== 2) return undefined;
     const outer = reader.enter();
     if (tag === OP_TAG.put) {
@@ -163,7 +169,7 @@ function canFastEncodeOp({ $unknown, request }: RequestOp, levels: number): bool
   return request.case === "requestTxn" ? canFastEncodeTxn(request.value, levels - 1) : !request.value?.$unknown;
 }
 
-/** With the tag and the length that an operation has in its `RequestOp`. */
+/** Returns the encoded size of a `RequestOp`, including the tag and length of the request inside it. */
 function opSize({ request }: RequestOp): number {
   return request.case === undefined ? 0 : lengthDelimitedSize(requestSize(request));
 }
@@ -270,7 +276,10 @@ function compareSize({ result, target, key, targetUnion, rangeEnd }: Compare): n
   return enums + bytesFieldSize(key) + unionSize(targetUnion) + end;
 }
 
-/** Unlike other fields, the one of a union that is set is written even if it is zero or empty. */
+/**
+ * Returns the encoded size of the oneof. Unlike other fields, the member that is set is written even if it is zero or
+ * empty.
+ */
 function unionSize(union: Compare["targetUnion"]): number {
   if (union.case === undefined) return 0;
   if (union.case === "value") return lengthDelimitedSize(union.value.length);

@@ -18,24 +18,31 @@ const EVENT_TAG = { type: 0x08, kv: 0x12, prevKv: 0x1a } as const;
 const KV_TAG = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
 
 /**
- * The form on the wire of a header, an event or a list of events that was sent before: it often goes to thousands of watchers. It stays with the
- * message, which nobody changes any more; a WeakMap would cost more than the encoding.
+ * The key under which a header, event or event list caches its encoding, because the same one often goes to thousands
+ * of watchers. The bytes are stored on the message itself, which is immutable by then. A WeakMap would cost more than
+ * encoding again.
  */
 const CACHED_ENCODING = Symbol("form on the wire");
 
-/** Lists of up to so many bytes keep their form: nobody counts it while the list waits. */
+/**
+ * The largest event list whose encoding is cached. The cache is not charged to any memory account while the list is
+ * queued.
+ */
 const MAX_CACHED_LIST_BYTES = 64 * 1024;
 
 type EventList = readonly Event[] & { [CACHED_ENCODING]?: Uint8Array };
 
-/** The bytes of etcdserverpb.WatchResponse, as the generated codec writes them. */
+/** Encodes an etcdserverpb.WatchResponse to the same bytes as the generated codec. */
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   const { header, cancelReason, events } = response;
   if (!header || cancelReason !== "") return toBinary(WatchResponseSchema, response);
   return writeList(beginResponse(response, header, sizeOfList(events)), events).buffer;
 }
 
-/** The same, where responses with the same list of events share its bytes. Undefined: the list is not of that kind. */
+/**
+ * Encodes a response so that responses with the same event list share its bytes. Returns undefined if the response or
+ * its list is not suitable for sharing.
+ */
 export function encodeWithSharedEvents(response: WatchResponse): SharedEncoding | undefined {
   const { header, cancelReason } = response;
   const events: EventList = response.events;
@@ -48,14 +55,14 @@ export function encodeWithSharedEvents(response: WatchResponse): SharedEncoding 
 }
 
 function encodeAndCacheList(events: EventList): Uint8Array | undefined {
-  // Those with previous values are one watcher's own.
+  // A list with previous values belongs to a single watcher.
   if (events.some(({ prevKv }) => prevKv !== undefined)) return undefined;
   const size = sizeOfList(events);
   if (size > MAX_CACHED_LIST_BYTES) return undefined;
   return (events[CACHED_ENCODING] = writeList(new WireWriter(new Uint8Array(size)), events).buffer);
 }
 
-/** Writes all but the events, and leaves so much room for them. */
+/** Writes all fields except the events, and reserves `eventBytes` for them. */
 function beginResponse(response: WatchResponse, header: ResponseHeader, eventBytes: number): WireWriter {
   const { watchId, created, canceled, compactRevision, fragment } = response;
   const headerBytes = cachedHeaderBytes(header);
@@ -91,7 +98,9 @@ function cachedHeaderBytes(header: ResponseHeader & { [CACHED_ENCODING]?: Uint8A
   return (header[CACHED_ENCODING] ??= encodeHeader(header));
 }
 
-/** Events as a part of every response that has them, which is a message of its own; nothing is kept. */
+/**
+ * Encodes events as the events field of a watch response, which is also a valid message on its own. Nothing is cached.
+ */
 export function encodeEvents(events: readonly Event[]): Uint8Array {
   const sizes = events.map(eventSize);
   const writer = new WireWriter(new Uint8Array(sizes.reduce((sum, size) => sum + lengthDelimitedSize(size), 0)));
@@ -103,7 +112,7 @@ export function encodeEvents(events: readonly Event[]): Uint8Array {
   return writer.buffer;
 }
 
-/** Bytes of mvccpb.Event, without any prefix. */
+/** Returns the encoded size of an mvccpb.Event, without tag or length. */
 export function eventSize({ type, kv, prevKv }: Event): number {
   const changed = kv ? lengthDelimitedSize(keyValueSize(kv)) : 0;
   const previous = prevKv ? lengthDelimitedSize(keyValueSize(prevKv)) : 0;
@@ -111,7 +120,7 @@ export function eventSize({ type, kv, prevKv }: Event): number {
 }
 
 function cachedEventBytes(event: Event & { [CACHED_ENCODING]?: Uint8Array }): Uint8Array {
-  // One with its previous value is a copy for some watchers.
+  // An event with a previous value is a copy made for only some watchers, so it is not cached.
   return event.prevKv ? encodeEvent(event) : (event[CACHED_ENCODING] ??= encodeEvent(event));
 }
 

@@ -2,33 +2,37 @@ import type { InternalRaftRequest } from "./gen/raft_internal_pb.js";
 import type { TxnRequest } from "./gen/rpc_pb.js";
 
 /*
- * A transaction of tens of thousands of operations takes tens of milliseconds to be read or written. It comes as bytes, becomes an
- * entry's bytes and is read again to be applied: whoever has both forms at hand says so here. Each is for one use: the log holds on to
- * an entry's bytes for long, and must not hold the other form with them.
+ * Encoding or decoding a transaction with tens of thousands of operations takes tens of milliseconds. A transaction is
+ * decoded on arrival, encoded into a log entry, and decoded again to be applied. Code that has both representations
+ * caches them here to avoid that work. Each cached value is meant for one use: the log keeps an entry's bytes for a
+ * long time, and must not keep the decoded request alive with them.
  */
 
-/** Smaller ones are read and written faster than they are looked up. */
+/** Smaller messages are faster to encode and decode than to look up. */
 const MIN_CACHED_BYTES = 16 * 1024;
 
 const wireBytesByTxn = new WeakMap<TxnRequest, Uint8Array>();
 const requestsByEntry = new WeakMap<Uint8Array, InternalRaftRequest>();
 
-/** Notes the bytes that a transaction was read from; there is nothing in them that the writer would leave out. */
+/** Caches the bytes that a transaction was decoded from. They must contain nothing that the encoder would omit. */
 export function cacheWireBytes(txn: TxnRequest, wire: Uint8Array): void {
   if (wire.length >= MIN_CACHED_BYTES) wireBytesByTxn.set(txn, wire);
 }
 
-/** The bytes of a transaction as its sender wrote them. */
+/** Returns a transaction's bytes as its sender encoded them, if they are cached. */
 export function cachedWireBytes(txn: TxnRequest): Uint8Array | undefined {
   return wireBytesByTxn.get(txn);
 }
 
-/** Notes what an entry's bytes were made of. */
+/** Caches the request that an entry's bytes were encoded from. */
 export function cacheDecodedRequest(data: Uint8Array, request: InternalRaftRequest): void {
   if (data.length >= MIN_CACHED_BYTES) requestsByEntry.set(data, request);
 }
 
-/** Hands out what these very bytes were made of, if it was here and is large, and forgets it. */
+/**
+ * Removes and returns the cached request for this exact array. Only large entries that were encoded in this process
+ * have one.
+ */
 export function takeCachedRequest(data: Uint8Array): InternalRaftRequest | undefined {
   if (data.length < MIN_CACHED_BYTES) return undefined;
   const request = requestsByEntry.get(data);

@@ -1,4 +1,6 @@
-/** The bytes at hand are no valid message: cut short, malformed, or with a number that does not fit. */
+/**
+ * Thrown for bytes that are not a valid message: they are truncated, malformed, or hold a number that is out of range.
+ */
 export class WireError extends Error {
   override readonly name = "WireError";
 }

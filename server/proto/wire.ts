@@ -2,11 +2,11 @@ import { assert } from "../base/assert.ts";
 import { WireError } from "./wire-error.ts";
 
 /**
- * Protobuf's wire format for the hand-written codecs of hot messages. Writing is in two steps, size and
- * bytes, so that a message with all its nested messages goes straight into one buffer of the right length.
+ * Protobuf's wire format, for the hand-written codecs of frequent messages. A codec first computes the size and then
+ * writes the bytes, so that a message and all its nested messages go directly into one buffer of the right length.
  */
 
-/** Wire types of protobuf that are in use; groups are refused. */
+/** The supported protobuf wire types. Groups are rejected. */
 export const WireType = {
   Varint: 0,
   Fixed64: 1,
@@ -14,10 +14,10 @@ export const WireType = {
   Fixed32: 5,
 } as const;
 
-/** Splits a bigint into halves and joins it again without making more bigints. */
+/** Used to split a bigint into 32-bit halves, and to join them, without allocating intermediate bigints. */
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** Bytes of a counter as varint. */
+/** Returns the size of a non-negative integer as a varint. */
 export function varintSize(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;
@@ -28,7 +28,7 @@ export function varintSize(value: number): number {
   return value < 0x2000000000000 ? 7 : 8;
 }
 
-/** Bytes of a 64-bit id as varint; negative ids count as their two's complement. */
+/** Returns the size of a 64-bit integer as a varint. Negative values are encoded in two's complement. */
 export function bigVarintSize(value: bigint): number {
   scratch.setBigUint64(0, value);
   const high = scratch.getUint32(0);
@@ -46,7 +46,7 @@ function sizeFromHighBits(high: number): number {
 /** Writes fields one after the other into a buffer that the caller has sized. */
 export class WireWriter {
   readonly buffer: Uint8Array;
-  /** Where the next byte goes. */
+  /** The offset of the next byte to write. */
   position: number;
 
   constructor(buffer: Uint8Array, position = 0) {
@@ -54,7 +54,7 @@ export class WireWriter {
     this.position = position;
   }
 
-  /** One byte as it is: a tag below 0x80, a bool, a small enum. */
+  /** Writes one raw byte, such as a tag below 0x80, a bool or a small enum. */
   byte(value: number): void {
     this.buffer[this.position++] = value;
   }
@@ -79,43 +79,43 @@ export class WireWriter {
     this.buffer[this.position++] = low;
   }
 
-  /** Length and content of a bytes field. */
+  /** Writes the length and content of a bytes field. */
   bytes(value: Uint8Array): void {
     this.varint(value.length);
     this.raw(value);
   }
 
-  /** A whole bytes field with a one-byte tag; an empty one is left out, as Go does. */
+  /** Writes a bytes field with a one-byte tag. Omits an empty value, as Go does. */
   bytesField(tag: number, value: Uint8Array): void {
     if (value.length === 0) return;
     this.byte(tag);
     this.bytes(value);
   }
 
-  /** A 64-bit field with a one-byte tag; zero is left out. */
+  /** Writes a 64-bit field with a one-byte tag. Omits zero. */
   numberField(tag: number, value: bigint): void {
     if (value === 0n) return;
     this.byte(tag);
     this.bigVarint(value);
   }
 
-  /** An enum with a one-byte tag; zero is left out. */
+  /** Writes an enum field with a one-byte tag. Omits zero. */
   enumField(tag: number, value: number): void {
     if (value === 0) return;
     this.byte(tag);
     this.bigVarint(BigInt(value));
   }
 
-  /** A bool with a one-byte tag; false is left out. */
+  /** Writes a bool field with a one-byte tag. Omits false. */
   flagField(tag: number, isSet: boolean): void {
     if (!isSet) return;
     this.byte(tag);
     this.byte(1);
   }
 
-  /** Content only. */
+  /** Writes bytes without a length prefix. */
   raw(value: Uint8Array): void {
-    // Below some dozen bytes a loop is faster than the call into the engine.
+    // For a few dozen bytes, a loop is faster than the call into the engine.
     if (value.length > 32) this.buffer.set(value, this.position);
     else for (let i = 0; i < value.length; i++) this.buffer[this.position + i] = value[i] ?? 0;
     this.position += value.length;
@@ -124,7 +124,7 @@ export class WireWriter {
 
 const EMPTY = new Uint8Array(0);
 
-/** Reads fields one after the other. Byte strings that it hands out are views on its buffer, never copies. */
+/** Reads fields sequentially. The byte strings that it returns are views of its buffer, never copies. */
 export class WireReader {
   readonly #buffer: Uint8Array;
   #position: number;
@@ -141,24 +141,24 @@ export class WireReader {
     return this.#position >= this.#end;
   }
 
-  /** The next byte, which stays unread; undefined at the end. */
+  /** Returns the next byte without consuming it, or undefined at the end. */
   peek(): number | undefined {
     return this.done ? undefined : this.#buffer[this.#position];
   }
 
-  /** Where the next byte is read. */
+  /** The offset of the next byte to read. */
   get position(): number {
     return this.#position;
   }
 
-  /** The next field's number and wire type: `number << 3 | type`. */
+  /** Reads the next field's number and wire type: `number << 3 | type`. */
   tag(): number {
     const tag = this.varint();
     if (tag < 8 || tag > 0xffffffff) throw new WireError(`illegal tag ${tag}`);
     return tag;
   }
 
-  /** A counter; numbers beyond 2^53 are refused. */
+  /** Reads a varint as a number. Rejects values that are not safe integers. */
   varint(): number {
     const first = this.#next();
     if (first < 0x80) return first;
@@ -173,7 +173,7 @@ export class WireReader {
     throw new WireError("a counter exceeds 2^53");
   }
 
-  /** All 64 bits, unsigned. */
+  /** Reads a varint as an unsigned 64-bit integer. */
   bigVarint(): bigint {
     let low = 0;
     let high = 0;
@@ -206,7 +206,7 @@ export class WireReader {
     return new Uint8Array(this.#buffer.buffer, this.#buffer.byteOffset + start, length);
   }
 
-  /** Narrows the reader to the nested message that follows; give the result to `leave` once it is done. */
+  /** Limits the reader to the nested message that follows. Pass the result to `leave` after reading that message. */
   enter(): number {
     const length = this.#length();
     const outerEnd = this.#end;
@@ -218,7 +218,10 @@ export class WireReader {
     this.#end = outerEnd;
   }
 
-  /** Passes over a field that the reader does not know. Fields up to `lastKnown` must have come with another wire type. */
+  /**
+   * Skips an unknown field. Throws if the field number is at most `lastKnown`, because that is a known field with the
+   * wrong wire type.
+   */
   skip(tag: number, lastKnown: number): void {
     if (tag >>> 3 <= lastKnown) throw new WireError(`field ${tag >>> 3} cannot have wire type ${tag & 7}`);
     switch (tag & 7) {
@@ -262,7 +265,7 @@ function requireSafeInteger(value: number): number {
   return value;
 }
 
-/** Reads a length-delimited message with its own reader function, and goes on behind it. */
+/** Reads a length-delimited message with `read`, and leaves the reader positioned after it. */
 export function readNested<T>(reader: WireReader, read: (reader: WireReader) => T): T {
   const outer = reader.enter();
   const value = read(reader);
@@ -270,22 +273,22 @@ export function readNested<T>(reader: WireReader, read: (reader: WireReader) => 
   return value;
 }
 
-/** Bytes of what `bytesField` writes. */
+/** Returns the number of bytes that `bytesField` writes. */
 export function bytesFieldSize({ length }: Uint8Array): number {
   return length === 0 ? 0 : lengthDelimitedSize(length);
 }
 
-/** Bytes of what `numberField` writes. */
+/** Returns the number of bytes that `numberField` writes. */
 export function numberFieldSize(value: bigint): number {
   return value === 0n ? 0 : 1 + bigVarintSize(value);
 }
 
-/** Bytes of what `enumField` writes. */
+/** Returns the number of bytes that `enumField` writes. */
 export function enumFieldSize(value: number): number {
   return value === 0 ? 0 : 1 + bigVarintSize(BigInt(value));
 }
 
-/** Bytes of a length-delimited field with a one-byte tag. */
+/** Returns the size of a length-delimited field with a one-byte tag. */
 export function lengthDelimitedSize(length: number): number {
   return 1 + varintSize(length) + length;
 }

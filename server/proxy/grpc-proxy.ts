@@ -22,34 +22,36 @@ import { upstreamWatches } from "./upstream/upstream-watch.ts";
 import { watchProxy } from "./watch/watch-proxy.ts";
 import { WatchRanges } from "./watch/watch-ranges.ts";
 
-/** What a proxy is made of. */
+/** The configuration and dependencies of a gRPC proxy. */
 export interface GrpcProxyOptions {
   readonly upstream: Upstream;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Put before all keys; empty: no namespace. */
+  /** The prefix for all keys. Empty means no namespace. */
   readonly namespace: string;
-  /** Whether revisions of answers may never fall. */
+  /** Whether the revisions of responses must never decrease. */
   readonly keepsOrder: boolean;
-  /** Before the keys that say which proxy owns a key; empty: no proxy owns any. */
+  /** The prefix of the leasing keys, which record the proxy that owns each key. Empty disables leasing. */
   readonly leasingPrefix: string;
-  /** How clients reach this proxy; undefined: they are shown the members of the cluster. */
+  /** The name and address that this proxy advertises. If it is undefined, clients see the cluster's members. */
   readonly self: RegisteredProxy | undefined;
-  /** The group of proxies that it belongs to. */
+  /** The group of proxies that this proxy registers in. */
   readonly group: { readonly prefix: string; readonly ttlSeconds: number } | undefined;
 }
 
-/** Pause between two tries to learn the revision that later answers must not fall below. */
+/** The delay between attempts to read the initial revision, which later responses must not fall below. */
 const ORDER_RETRY_MS = 1000;
 
-/** What a proxy serves. */
+/** A running gRPC proxy. */
 export interface GrpcProxy {
   readonly methods: readonly BoundMethod[];
-  /** Gives back what it holds in the cluster. */
+  /** Releases the keys that the proxy owns in the cluster. */
   close(): Promise<void>;
 }
 
-/** All services of a proxy in front of a cluster; where order is to be kept, once the cluster has said where it is. */
+/**
+ * Creates all services of a proxy. With `keepsOrder`, it first waits until it has read the cluster's current revision.
+ */
 export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const { upstream, logger, metrics, self, group } = options;
   const namespace =
@@ -76,7 +78,7 @@ export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   return { methods, close: async () => leasing?.close() };
 }
 
-/** Over the namespace, as in etcd: the prefix is one of the namespace's keys. */
+/** Creates the leasing layer on top of the namespace, as etcd does, so the leasing prefix lies inside the namespace. */
 function createLeasing(
   { upstream, logger, leasingPrefix: prefix }: GrpcProxyOptions,
   kv: UpstreamKv,

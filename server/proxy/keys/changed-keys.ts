@@ -3,18 +3,18 @@ import { NO_END, type KeyInterval } from "./key-namespace.ts";
 
 /** Keys that operations may change. */
 export interface ChangedKeys extends KeyInterval {
-  /** The one put that changes them; undefined: they are deleted. */
+  /** The put that changes the key, or undefined for a delete. */
   readonly put: PutRequest | undefined;
 }
 
-/** What became of a key: put, or deleted. */
+/** A completed change of one key. `put` is undefined for a delete. */
 export interface KeyChange {
   readonly key: Uint8Array;
   readonly revision: bigint;
   readonly put: PutRequest | undefined;
 }
 
-/** All keys that operations may change, on whichever branch of the transactions among them. */
+/** Returns all keys that the operations may change, including both branches of nested transactions. */
 export function changedKeys(operations: readonly RequestOp[]): readonly ChangedKeys[] {
   return operations.flatMap(({ request }): readonly ChangedKeys[] => {
     switch (request.case) {
@@ -31,12 +31,14 @@ export function changedKeys(operations: readonly RequestOp[]): readonly ChangedK
   });
 }
 
-/** All keys that a transaction may change; none: it only reads. */
+/** Returns all keys that a transaction may change. The result is empty for a read-only transaction. */
 export function changedByTxn({ success, failure }: TxnRequest): readonly ChangedKeys[] {
   return changedKeys([...success, ...failure]);
 }
 
-/** The changes of single keys that have happened, by the answers to the operations; ranges are left out. */
+/**
+ * Returns the single-key changes that took effect, according to the operations' responses. Range deletes are omitted.
+ */
 export function keyChanges(
   operations: readonly RequestOp[],
   responses: readonly ResponseOp[],
@@ -46,7 +48,7 @@ export function keyChanges(
     const response = responses[index]?.response;
     if (request.case === "requestPut") return [{ key: request.value.key, revision, put: request.value }];
     if (request.case === "requestDeleteRange" && response?.case === "responseDeleteRange") {
-      // What deletes nothing has no revision of its own, and so no place among the others.
+      // A delete that removes nothing has no revision of its own, so it cannot be ordered among the other changes.
       const isChange = request.value.rangeEnd.length === 0 && response.value.deleted > 0n;
       return isChange ? [{ key: request.value.key, revision, put: undefined }] : [];
     }

@@ -16,18 +16,19 @@ import type {
   TxnResponse,
 } from "../../proto/gen/rpc_pb.js";
 
-/** A key, or all keys from the first to before the second; a second of one zero byte means: to the end. */
+/** A single key, or the keys in [key, rangeEnd). A `rangeEnd` of one zero byte means that there is no upper bound. */
 export interface KeyInterval {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** The end of an interval that is one key alone. */
+/** The `rangeEnd` of an interval that holds a single key. */
 export const NO_END: Uint8Array = new Uint8Array();
 
 /**
- * A prefix that clients do not see: it is put before every key that they name and taken off every key that they get,
- * so that "to the end" ends with the prefix. Requests are copied, responses changed in place: they are ours.
+ * A key prefix that is hidden from clients. It is added to every key in a request and removed from every key in a
+ * response. An open-ended range stops at the end of the prefix. Requests are copied, but responses are modified in
+ * place, because the proxy owns them.
  */
 export class KeyNamespace {
   readonly #prefix: Uint8Array;
@@ -36,12 +37,12 @@ export class KeyNamespace {
     this.#prefix = prefix;
   }
 
-  /** Where the keys of an interval are for the cluster. */
+  /** Maps a client's interval to the prefixed interval in the cluster. */
   interval({ key, rangeEnd }: KeyInterval): KeyInterval {
     return { key: concatBytes([this.#prefix, key]), rangeEnd: this.#end(rangeEnd) };
   }
 
-  /** The key without the prefix; undefined: it is outside. */
+  /** Returns the key without the prefix, or undefined if the key is outside the namespace. */
   stripPrefix(key: Uint8Array): Uint8Array | undefined {
     const prefix = this.#prefix;
     if (key.length < prefix.length || prefix.some((byte, index) => key[index] !== byte)) return undefined;
@@ -96,7 +97,9 @@ export class KeyNamespace {
     }
   }
 
-  /** With a prefix before it no key is empty any more, so the cluster would not refuse one. */
+  /**
+   * Adds the prefix, and rejects an empty key. The cluster could not reject it, because a prefixed key is never empty.
+   */
   #prefixNonEmpty(interval: KeyInterval): KeyInterval {
     if (interval.key.length === 0) throw new DomainError("empty-key");
     return this.interval(interval);
@@ -151,7 +154,7 @@ export class KeyNamespace {
   }
 }
 
-/** Whether a range end means "to the end of all keys". */
+/** Checks whether a range end means that there is no upper bound. */
 export function isOpenEnded(rangeEnd: Uint8Array): boolean {
   return rangeEnd.length === 1 && rangeEnd[0] === 0;
 }

@@ -1,13 +1,16 @@
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { isOpenEnded, type KeyInterval } from "./key-namespace.ts";
 
-/** An interval of keys in a form in which many are compared: [from, to); `to` undefined: to the end. */
+/**
+ * The key interval [from, to) as byte strings, which are cheap to compare. An undefined `to` means that there is no
+ * upper bound.
+ */
 export interface KeySpan {
   readonly from: ByteString;
   readonly to: ByteString | undefined;
 }
 
-/** The keys that a request names. */
+/** Converts a request's key and range end to a span. */
 export function spanOf({ key, rangeEnd }: KeyInterval): KeySpan {
   const from = byteString(key);
   if (rangeEnd.length === 0) return { from, to: `${from}\0` };

@@ -8,20 +8,20 @@ import { singleKeyResponse } from "./owned-range.ts";
 import { NO_ORIGIN, originWith, type Origin } from "../upstream/upstream.ts";
 import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 
-/** Pause before another try to give up a key. */
+/** The delay before retrying the release of a key. */
 const RELEASE_RETRY_MS = 500;
 
-/** What an owner of keys works with. */
+/** The dependencies of a `KeyOwner`. */
 export interface KeyOwnerDependencies {
   readonly kv: UpstreamKv;
   readonly keys: LeasedKeys;
   readonly layout: LeasingLayout;
   readonly timing: Timing;
-  /** The lease of this proxy; undefined while it may own nothing. */
+  /** Returns this proxy's session lease, or undefined while it has none and may not own keys. */
   readonly leaseId: () => bigint | undefined;
 }
 
-/** Takes keys and gives them up: the owner's half of the protocol. */
+/** Acquires and releases keys. This is the owner's side of the leasing protocol. */
 export class KeyOwner {
   readonly #dependencies: KeyOwnerDependencies;
 
@@ -29,14 +29,14 @@ export class KeyOwner {
     this.#dependencies = dependencies;
   }
 
-  /** Reads a key, and owns it from then on if nobody else does. */
+  /** Reads a key, and acquires it if it has no other owner. */
   async acquire(request: RangeRequest, leaseId: bigint, origin: Origin): Promise<RangeResponse> {
     const { kv, keys, layout } = this.#dependencies;
     const { key } = request;
     const acquisition = keys.beginAcquisition(key);
     try {
       const txn = acquireTxn(key, layout.leasingKey(key), leaseId);
-      // Others wait for it, too: the caller's end is not its end.
+      // Other reads wait for this acquisition too, so canceling this caller must not cancel it.
       const response = await kv.txn(txn, originWith({ hasleader: origin.metadata("hasleader") }));
       const found = rangeResponseAt(response, 0)?.kvs[0];
       const revision = ownedSince(response, leaseId);
@@ -44,7 +44,7 @@ export class KeyOwner {
       else acquisition.commit(revision, found);
       return singleKeyResponse(request, found, response.header);
     } catch {
-      // Whatever it was: a cluster that takes no writes, or not these, may still answer a read.
+      // Fall back to a plain read on any error. A cluster that rejects this write may still serve reads.
       keys.postpone(key);
       return await kv.range(request, origin);
     } finally {
@@ -52,7 +52,10 @@ export class KeyOwner {
     }
   }
 
-  /** Gives up what is owned of a key by a leasing key of this revision; resolves when that is gone, or the session is. */
+  /**
+   * Releases a key whose leasing key was created at `revision`. Resolves when that leasing key is deleted or the
+   * session has ended.
+   */
   async release(key: Uint8Array, revision: bigint): Promise<void> {
     const { kv, keys, layout, timing, leaseId } = this.#dependencies;
     const session = leaseId();
@@ -72,7 +75,10 @@ export class KeyOwner {
     }
   }
 
-  /** What has happened to leasing keys: whoever is asked for a key gives it up, and what is gone is not owned. */
+  /**
+   * Handles events on leasing keys. A revoke request makes this proxy release the key, and a deletion ends its
+   * ownership.
+   */
   onEvents(events: readonly Event[]): void {
     const { keys, layout, leaseId } = this.#dependencies;
     for (const { type, kv } of events) {
@@ -88,10 +94,10 @@ export class KeyOwner {
   }
 }
 
-/** Where the leasing key of this session was created; undefined: the key is not this proxy's. */
+/** Returns the create revision of this session's leasing key, or undefined if this proxy does not own the key. */
 function ownedSince(response: TxnResponse, leaseId: bigint): bigint | undefined {
   if (response.succeeded) return response.header?.revision;
-  // A former try may have succeeded without our having heard of it.
+  // An earlier attempt may have succeeded even though its response was lost.
   const leasingRecord = rangeResponseAt(response, 1)?.kvs[0];
   const hasLease = (rangeResponseAt(response, 0)?.kvs[0]?.lease ?? 0n) !== 0n;
   return leasingRecord?.lease === leaseId && !isRevokeRequested(leasingRecord) && !hasLease

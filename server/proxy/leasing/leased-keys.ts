@@ -4,18 +4,23 @@ import type { KeyInterval } from "../keys/key-namespace.ts";
 import { spanHas, spanOf, type KeySpan } from "../keys/key-span.ts";
 import { OwnedKey } from "./owned-key.ts";
 
-/** Keys that are owned at most: each is a key of the cluster, and all hang on one lease. */
+/**
+ * The most keys that a proxy owns. Each adds a leasing key to the cluster, and all of those are attached to one lease.
+ */
 const MAX_OWNED = 8192;
-/** A key that was not read for so long makes room for another one. */
+/** A key that has not been read for this long may be released to make space for another. */
 const IDLE_MS = 60_000;
-/** After others have asked for a key it is not acquired for a while, so that they come to write (etcd's revokeBackoff). */
+/**
+ * After a revoke request, a key is not acquired again for this long, so that the other proxy can write (etcd's
+ * revokeBackoff).
+ */
 const POSTPONE_MS = 2000;
-/** Keys whose acquisition is postponed at most; whatever was first is forgotten first. */
+/** The most keys whose acquisition is postponed. The oldest entry is evicted first. */
 const MAX_POSTPONED = 8192;
 
-/** A key that this proxy tries to own; `finish` ends that in any case. */
+/** An attempt to acquire a key. The caller must always call `finish`. */
 export interface Acquisition {
-  /** It has come to own the key, unless that is over already. */
+  /** Records that the proxy owns the key, unless that ownership has already ended. */
   commit(revision: bigint, kv: KeyValue | undefined): void;
   finish(): void;
 }
@@ -25,11 +30,14 @@ interface Pending {
   endedUpTo: bigint;
 }
 
-/** What the proxy owns and is about to own or to give up. It knows nothing of the cluster: others tell it. */
+/**
+ * Tracks the keys that the proxy owns, is acquiring or is releasing. It does no I/O: its callers report what happens in
+ * the cluster.
+ */
 export class LeasedKeys {
   readonly #nowMs: () => number;
   readonly #maxOwned: number;
-  /** In the order in which they were read last. */
+  /** Ordered from least to most recently read. */
   readonly #owned = new Map<ByteString, OwnedKey>();
   readonly #acquiring = new Map<ByteString, Pending>();
   readonly #releasing = new Map<ByteString, number>();
@@ -45,7 +53,10 @@ export class LeasedKeys {
     return this.#owned.size;
   }
 
-  /** The key for a read of it; undefined: only the cluster knows its state. */
+  /**
+   * Returns an owned key for a read, and marks it as recently read. Returns undefined if the read must go to the
+   * cluster.
+   */
   read(key: Uint8Array): OwnedKey | undefined {
     const id = byteString(key);
     const owned = this.#owned.get(id);
@@ -56,12 +67,15 @@ export class LeasedKeys {
     return owned;
   }
 
-  /** The key for a change of it. */
+  /** Returns an owned key for a write, even if other writes are in flight. */
   owned(key: Uint8Array): OwnedKey | undefined {
     return this.#owned.get(byteString(key));
   }
 
-  /** The key that was not read for longest, if there is no room for another one and it was not read for long. */
+  /**
+   * Returns the least recently read key, if the limit of owned keys is reached and that key has been idle for
+   * `IDLE_MS`.
+   */
   evictionCandidate(): readonly [key: Uint8Array, owned: OwnedKey] | undefined {
     if (this.#owned.size < this.#maxOwned) return undefined;
     for (const [id, owned] of this.#owned) {
@@ -82,7 +96,7 @@ export class LeasedKeys {
     return true;
   }
 
-  /** The end of the acquisition that is on its way, if there is one. */
+  /** Returns a promise for the end of the key's current acquisition, if there is one. */
   pendingAcquisition(key: Uint8Array): Promise<void> | undefined {
     return this.#acquiring.get(byteString(key))?.finished.promise;
   }
@@ -103,7 +117,10 @@ export class LeasedKeys {
     };
   }
 
-  /** Whatever the proxy has owned of a key by a leasing key created up to this revision is over, known already or not. */
+  /**
+   * Ends any ownership of a key whose leasing key was created at or before `upTo`. This includes an acquisition whose
+   * response has not arrived yet.
+   */
   endOwnership(key: Uint8Array, upTo: bigint): void {
     const id = byteString(key);
     const owned = this.#owned.get(id);
@@ -112,7 +129,10 @@ export class LeasedKeys {
     if (pending && pending.endedUpTo < upTo) pending.endedUpTo = upTo;
   }
 
-  /** The same, and until `finish` the key is not acquired: its leasing key may still be there. */
+  /**
+   * Ends ownership like `endOwnership`, and blocks new acquisitions until `finish` is called, because the leasing key
+   * may still exist.
+   */
   beginRelease(key: Uint8Array, upTo: bigint): { finish(): void } {
     const id = byteString(key);
     this.endOwnership(key, upTo);
@@ -126,7 +146,7 @@ export class LeasedKeys {
     };
   }
 
-  /** The key is not acquired for a while. */
+  /** Prevents the key from being acquired for `POSTPONE_MS`. */
   postpone(key: Uint8Array): void {
     const id = byteString(key);
     this.#postponed.delete(id);
@@ -138,14 +158,14 @@ export class LeasedKeys {
     }
   }
 
-  /** Keys in these intervals are not acquired until `finish`. */
+  /** Prevents keys in these intervals from being acquired until `finish` is called. */
   blockAcquisition(intervals: readonly KeyInterval[]): { finish(): void } {
     const spans = intervals.map(spanOf);
     this.#blockedSpans.add(spans);
     return { finish: () => void this.#blockedSpans.delete(spans) };
   }
 
-  /** The lease is lost, and all that was owned with it. */
+  /** Drops all ownership. Called when the session lease is lost. */
   forgetAll(): void {
     this.#owned.clear();
     this.#acquiring.clear();

@@ -23,30 +23,36 @@ import { NO_ORIGIN, type Origin } from "../upstream/upstream.ts";
 import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** What a leasing KV works with. */
+/** The configuration and dependencies of a leasing KV. */
 export interface LeasingKvOptions {
   readonly kv: UpstreamKv;
-  /** Watches of the same keys that `kv` sees. */
+  /** Opens watches in the same key space that `kv` uses. */
   readonly openWatch: OpenWatch;
   readonly leases: SessionLeases;
-  /** Put before a key it is the name of the key that says who owns that; proxies with the same one heed each other. */
+  /**
+   * The prefix that turns a key into its leasing key, which records the key's owner. Proxies with the same prefix
+   * respect each other's ownership.
+   */
   readonly prefix: string;
   readonly logger: Logger;
   readonly timing?: Timing;
 }
 
-/** Keys some of which are owned, until it is closed. */
+/** A KV that owns and caches some of its keys until it is closed. */
 export interface LeasingKv {
   readonly kv: UpstreamKv;
-  /** Gives everything back, so that others need not wait for the lease's end. */
+  /** Releases all keys, so that other proxies need not wait for the lease to expire. */
   close(): Promise<void>;
 }
 
 /**
- * The keys of the cluster, where reads of single keys make this proxy their owner: it answers the next ones by itself, as
- * if the cluster did, and transactions that take a branch of such reads, until somebody with the same prefix wants to
- * change the key and asks for it. The protocol is that of etcd's leasing package (--experimental-leasing-prefix). A caller
- * with a token is always answered by the cluster, which knows what the user may read.
+ * Wraps the cluster's KV with the protocol of etcd's leasing package (--experimental-leasing-prefix).
+ *
+ * Reading a single key makes this proxy its owner. The proxy then serves reads of that key locally, with the result
+ * that the cluster would return. It does the same for transactions whose chosen branch holds only such reads. Ownership
+ * lasts until a writer with the same prefix requests the key's release.
+ *
+ * Requests with a token always go to the cluster, because only the cluster can check the user's permissions.
  */
 export function leasingKv({ prefix, leases, logger, timing = realTiming, ...upstream }: LeasingKvOptions): LeasingKv {
   const latest = new LatestHeader();
@@ -74,7 +80,7 @@ export function leasingKv({ prefix, leases, logger, timing = realTiming, ...upst
   return { kv: { ...changes, range: createRangeHandler(reads), txn }, close: () => session.close() };
 }
 
-/** Reads, by whoever knows the keys. */
+/** Creates the range handler, which serves owned keys locally and sends other reads to the cluster. */
 function createRangeHandler(dependencies: {
   readonly kv: UpstreamKv;
   readonly keys: LeasedKeys;
@@ -99,7 +105,9 @@ function createRangeHandler(dependencies: {
   };
 }
 
-/** Transactions of which all is known are answered at once; the others are changes, or the cluster's. */
+/**
+ * Creates the transaction handler, which evaluates a transaction locally if it can, and otherwise passes it to `kv`.
+ */
 function createTxnHandler(kv: UpstreamKv, lookUpOwned: OwnedKeyLookup, latest: LatestHeader): UpstreamKv["txn"] {
   return async (request, origin) => {
     const localResponse = hasCredentials(origin) ? undefined : evaluateTxnLocally(request, lookUpOwned, latest.header);
@@ -107,7 +115,10 @@ function createTxnHandler(kv: UpstreamKv, lookUpOwned: OwnedKeyLookup, latest: L
   };
 }
 
-/** Changes; what cannot be one goes to the cluster as it is, to be refused there. */
+/**
+ * Routes writes through the leasing protocol. Read-only transactions go directly to the cluster. So do writes with an
+ * empty key, which the cluster rejects.
+ */
 function withLeasingWrites(kv: UpstreamKv, writes: LeasingWrites): UpstreamKv {
   const runOperation = async (request: RequestOp["request"], origin: Origin) => {
     const { header, responses } = await writes.change([create(RequestOpSchema, { request })], origin);
@@ -135,7 +146,9 @@ function withLeasingWrites(kv: UpstreamKv, writes: LeasingWrites): UpstreamKv {
   };
 }
 
-/** Only the outer one of two answers says which revision it is. */
+/**
+ * Copies the wrapping transaction's header to an inner response, because only the outer response carries the revision.
+ */
 function withHeader<Response extends { header?: ResponseHeader | undefined }>(
   inner: Response,
   header: ResponseHeader | undefined,
@@ -144,14 +157,14 @@ function withHeader<Response extends { header?: ResponseHeader | undefined }>(
   return inner;
 }
 
-/** Whether the cluster has to look at who asks. */
+/** Checks whether a call has credentials, which the cluster must verify. */
 function hasCredentials(origin: Origin): boolean {
   return origin.metadata("token") !== undefined || origin.metadata("authorization") !== undefined;
 }
 
 /**
- * The furthest revision that the cluster is known to have reached: what is owned was not changed by others since it was
- * read, so that it is true at that revision, too.
+ * Tracks the header with the highest revision seen. No other writer has changed an owned key since it was read, so its
+ * cached state is also valid at that revision.
  */
 class LatestHeader {
   header: ResponseHeader | undefined;

@@ -5,8 +5,8 @@ const NO_BYTES = new Uint8Array();
 const OPEN_END = Uint8Array.of(0);
 
 /**
- * Where it stands who owns a key: in its leasing key, which is the prefix with the key behind it, and exists as long as
- * somebody owns the key. The names are those of etcd's leasing package, so that its proxies and ours heed each other.
+ * Maps keys to their leasing keys. A leasing key is the prefix followed by the key, and exists while a proxy owns that
+ * key. The layout is that of etcd's leasing package, so that etcd's proxies and ours respect each other's ownership.
  */
 export class LeasingLayout {
   /** All leasing keys. */
@@ -22,12 +22,15 @@ export class LeasingLayout {
     return this.#namespace.interval({ key, rangeEnd: NO_BYTES }).key;
   }
 
-  /** The key that a leasing key is for; undefined: it is none. */
+  /** Returns the key that a leasing key belongs to, or undefined if the argument is not a leasing key. */
   keyOf(leasingKey: Uint8Array): Uint8Array | undefined {
     return this.#namespace.stripPrefix(leasingKey);
   }
 
-  /** The leasing keys that a change of these keys concerns: theirs, and those in a range, which would go away unheard. */
+  /**
+   * Returns the leasing keys that a write to `keys` affects. These are the keys' own leasing keys, and any leasing keys
+   * inside the range itself, which would otherwise be deleted without a revoke request.
+   */
   affectedLeasingKeys(keys: KeyInterval): readonly KeyInterval[] {
     const overlap = this.#overlapWithLeasingKeys(keys);
     const leasingKeys = this.#namespace.interval(keys);

@@ -9,41 +9,44 @@ import type { SessionLeases } from "../upstream/session-leases.ts";
 import { watchFrom } from "../watch/watch-from.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** The time to live of the lease on which all hangs that a proxy owns (that of etcd's sessions). */
+/** The TTL of the lease that all of a proxy's leasing keys are attached to. etcd's sessions use the same value. */
 const TTL_SECONDS = 60;
-/** The lease is taken to have ended this much earlier than the cluster would end it: clocks run at different speeds. */
+/**
+ * The proxy treats the lease as expired this much earlier than the cluster would, because clocks run at different
+ * speeds.
+ */
 const CLOCK_DRIFT_MS = 500;
-/** Pause before another try to renew a lease, or to begin a session. */
+/** The delay before retrying a lease renewal or the start of a session. */
 const RETRY_PAUSE_MS = 1000;
-/** How long the end of the process may wait for the cluster to take the lease back. */
+/** How long a shutdown waits for the cluster to revoke the lease. */
 const CLOSE_TIMEOUT_MS = 2000;
 
-/** What a session works with, and whom it tells. */
+/** The dependencies and callbacks of a leasing session. */
 export interface LeasingSessionOptions {
   readonly leases: SessionLeases;
   readonly openWatch: OpenWatch;
   /** All leasing keys. */
   readonly keys: KeyInterval;
-  /** Fails if the cluster does not answer those who give no name any more. */
+  /** Rejects if the cluster does not allow unauthenticated reads. */
   readonly checkReadAccess: () => Promise<unknown>;
   readonly timing: Timing;
   readonly logger: Logger;
-  /** What happens to leasing keys, from the beginning of the session on. */
+  /** Called with the events on leasing keys, from the start of the session. */
   readonly onEvents: (events: readonly Event[]) => void;
-  /** Nothing is owned any more. */
+  /** Called when the session ends, after which the proxy owns no keys. */
   readonly onEnd: () => void;
 }
 
 interface Session {
   readonly leaseId: bigint;
-  /** The cluster keeps the lease at least until here. */
+  /** The cluster keeps the lease at least until this time. */
   aliveUntilMs: number;
 }
 
 /**
- * The lease that says that a proxy is there, and the watch by which it hears that others want what it owns. When either
- * is lost, all that was owned is, and another session begins. A lease counts as lost when the cluster may have ended it,
- * even if nobody could say so.
+ * Maintains the lease that shows that a proxy is alive, and the watch through which it receives revoke requests. If
+ * either is lost, the proxy loses all its keys and starts a new session. The lease counts as lost as soon as it may
+ * have expired, even without confirmation from the cluster.
  */
 export class LeasingSession {
   readonly #options: LeasingSessionOptions;
@@ -56,13 +59,13 @@ export class LeasingSession {
     this.#ended = this.#run();
   }
 
-  /** The lease; undefined: there is none now, or it may have ended. */
+  /** The session's lease ID, or undefined if there is no session or its lease may have expired. */
   get leaseId(): bigint | undefined {
     const session = this.#session;
     return session && this.#options.timing.nowMs() < session.aliveUntilMs ? session.leaseId : undefined;
   }
 
-  /** Gives everything back; resolves when the cluster has heard it, or cannot be told. */
+  /** Releases all keys. Resolves when the cluster has revoked the lease, or when that fails or times out. */
   async close(): Promise<void> {
     this.#close.abort();
     await Promise.race([this.#ended, this.#options.timing.sleep(CLOSE_TIMEOUT_MS)]);
@@ -78,7 +81,7 @@ export class LeasingSession {
         lastLoggedError = "";
         if (!signal.aborted) logger.warn("the leasing session ended; starting a new one", { reason });
       } catch (error) {
-        // Where users have to log in this may go on for ever: it is told once.
+        // With authentication enabled, this can fail indefinitely, so a repeated error is logged only once.
         const reason = messageOf(error);
         if (reason !== lastLoggedError) logger.warn("failed to start a leasing session; retrying", { error: reason });
         lastLoggedError = reason;
@@ -87,7 +90,7 @@ export class LeasingSession {
     }
   }
 
-  /** From the lease's beginning to its end, or to that of the watch: the reason. */
+  /** Runs one session until its lease or watch is lost, and returns the reason. */
   async #runSession(): Promise<string> {
     const { leases, checkReadAccess, timing, logger, onEnd } = this.#options;
     await checkReadAccess();
@@ -108,12 +111,12 @@ export class LeasingSession {
       this.#session = undefined;
       watch.close();
       onEnd();
-      // Others need not wait for the lease's end then; if it fails, they do.
+      // Revoke the lease so that other proxies need not wait for it to expire. If this fails, they wait.
       await Promise.race([leases.revoke(leaseId).catch(() => undefined), timing.sleep(RETRY_PAUSE_MS)]);
     }
   }
 
-  /** Until it ends or the signal says so. */
+  /** Renews the lease until it is lost or the signal aborts, and returns the reason. */
   async #keepAlive(session: Session, signal: AbortSignal): Promise<string> {
     const { timing } = this.#options;
     for (;;) {
@@ -121,7 +124,7 @@ export class LeasingSession {
       if (signal.aborted) return "the proxy is shutting down";
       const expired = timing.sleep(session.aliveUntilMs - timing.nowMs(), signal).then(() => undefined);
       const renewed = await Promise.race([this.#renewWithRetry(session.leaseId, signal), expired]);
-      // Who was asked to give something up after that has not heard it.
+      // A late renewal does not count, because revoke requests that arrived after the deadline were ignored.
       const isLate = timing.nowMs() >= session.aliveUntilMs;
       if (!renewed || isLate) return "the cluster did not renew the lease in time";
       if (renewed.ttlSeconds <= 0) return "the lease expired or was revoked";
@@ -129,7 +132,7 @@ export class LeasingSession {
     }
   }
 
-  /** Undefined once the signal has ended it: until then the cluster is asked again and again. */
+  /** Renews the lease, retrying after transient errors. Returns undefined if the signal aborts first. */
   async #renewWithRetry(
     leaseId: bigint,
     signal: AbortSignal,

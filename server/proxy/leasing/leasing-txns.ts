@@ -12,29 +12,38 @@ import {
 } from "../../proto/gen/rpc_pb.js";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 
-/** What a writer puts into a leasing key to ask its owner to give the key up (etcd's leasing package). */
+/**
+ * The value that a writer puts into a leasing key to request that its owner release the key (etcd's leasing package).
+ */
 const REVOKE = new TextEncoder().encode("REVOKE");
 
-/** Whether somebody asks for a key, by the value of its leasing key. */
+/** Checks whether a leasing key holds a revoke request. */
 export function isRevokeRequested({ value }: Pick<KeyValue, "value">): boolean {
   return equalBytes(value, REVOKE);
 }
 
-/** Holds if the key was created at this revision; at 0: if there is none. */
+/**
+ * Builds a compare that holds if the key was created at this revision. With revision 0, it holds if the key does not
+ * exist.
+ */
 export function createdAt(key: Uint8Array, createRevision: bigint): Compare {
   const targetUnion = { case: "createRevision" as const, value: createRevision };
   return create(CompareSchema, { key, target: Target.CREATE, result: Result.EQUAL, targetUnion });
 }
 
-/** Holds if none of the keys has a lease: each leasing key has one, and what else is there by chance is nobody's claim. */
+/**
+ * Builds a compare that holds if none of the keys has a lease. Every leasing key has a lease, so an unrelated key in
+ * the interval without one does not indicate ownership.
+ */
 export function haveNoLease({ key, rangeEnd }: KeyInterval): Compare {
   const targetUnion = { case: "lease" as const, value: 0n };
   return create(CompareSchema, { key, rangeEnd, target: Target.LEASE, result: Result.EQUAL, targetUnion });
 }
 
 /**
- * Reads a key and becomes its owner, if nobody owns it. A key with a lease has no owner: it goes away when that expires,
- * and asks nobody. Where it fails, the leasing key is read, too.
+ * Builds a transaction that reads a key and acquires it if it has no owner. A key with a lease is never acquired,
+ * because its expiry would delete it without a revoke request. If the acquisition fails, the transaction also reads the
+ * leasing key.
  */
 export function acquireTxn(key: Uint8Array, leasingKey: Uint8Array, lease: bigint): TxnRequest {
   const read = { request: { case: "requestRange" as const, value: { key } } };
@@ -44,19 +53,24 @@ export function acquireTxn(key: Uint8Array, leasingKey: Uint8Array, lease: bigin
   return create(TxnRequestSchema, { compare, success: [read, putLeasingKey], failure: [read, readLeasingKey] });
 }
 
-/** Asks the owner to give a key up; the leasing key stays with the owner's lease. */
+/**
+ * Builds a transaction that requests that the owner release a key. The leasing key stays attached to the owner's lease.
+ */
 export function requestRevokeTxn({ key, createRevision }: KeyValue): TxnRequest {
   const putRevoke = { case: "requestPut" as const, value: { key, value: REVOKE, ignoreLease: true } };
   return create(TxnRequestSchema, { compare: [createdAt(key, createRevision)], success: [{ request: putRevoke }] });
 }
 
-/** Gives up what was owned since a revision. */
+/** Builds a transaction that deletes a leasing key if it was created at `createRevision`. */
 export function releaseTxn(leasingKey: Uint8Array, createRevision: bigint): TxnRequest {
   const remove = { case: "requestDeleteRange" as const, value: { key: leasingKey } };
   return create(TxnRequestSchema, { compare: [createdAt(leasingKey, createRevision)], success: [{ request: remove }] });
 }
 
-/** Operations that run only if the guards hold; else all leasing keys in the intervals are read. */
+/**
+ * Builds a transaction that runs the operations if the guards hold, and otherwise reads all leasing keys in the
+ * intervals.
+ */
 export function guardedTxn(
   guards: readonly Compare[],
   operations: readonly RequestOp[],

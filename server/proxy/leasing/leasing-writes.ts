@@ -13,35 +13,38 @@ import type { OwnedKey } from "./owned-key.ts";
 import type { Origin } from "../upstream/upstream.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** How often the owners of keys are asked for them before a change is given up: others take them again each time. */
+/** The most attempts at a write. An attempt can fail again because other proxies reacquire the keys in between. */
 const MAX_ROUNDS = 100;
-/** Own keys that are given up at once for one change. */
+/** The most of this proxy's own keys that are released concurrently for one write. */
 const MAX_CONCURRENT_RELEASES = 32;
 
-/** What changes of keys work with. */
+/** The dependencies of `LeasingWrites`. */
 export interface LeasingWritesDependencies extends KeyOwnerDependencies {
   readonly owner: KeyOwner;
   readonly openWatch: OpenWatch;
 }
 
-/** What a change has to have for itself. */
+/** The keys that a write needs exclusive access to. */
 interface WriteScope {
-  /** Single keys: whoever owns them here goes on owning them. */
+  /** Single keys. If this proxy owns one of them, it keeps that ownership. */
   readonly retainedKeys: readonly Uint8Array[];
-  /** Keys that nobody may own, this proxy neither: ranges, and what gets a lease and may end with that unasked. */
+  /**
+   * Keys that no proxy may own, including this one: ranges, and keys that get a lease, whose expiry would delete them
+   * without a revoke request.
+   */
   readonly unownedIntervals: readonly KeyInterval[];
-  /** The leasing keys of all of them. */
+  /** The leasing keys for both groups. */
   readonly leasingIntervals: readonly KeyInterval[];
 }
 
-/** A change of a key that this proxy owns. */
+/** A write to a key that this proxy owns. */
 interface OwnedKeyWrite {
   readonly key: Uint8Array;
   readonly owned: OwnedKey;
   readonly end: (changes: readonly KeyChange[]) => void;
 }
 
-/** Changes keys once nobody else owns them: the writer's half of the protocol. */
+/** Writes keys once no other proxy owns them. This is the writer's side of the leasing protocol. */
 export class LeasingWrites {
   readonly #dependencies: LeasingWritesDependencies;
 
@@ -49,7 +52,7 @@ export class LeasingWrites {
     this.#dependencies = dependencies;
   }
 
-  /** Runs the operations, as the success of a transaction. */
+  /** Runs the operations as the success branch of a guarded transaction. */
   async change(operations: readonly RequestOp[], origin: Origin): Promise<TxnResponse> {
     const call = trackCancellation(origin);
     const scope = this.#writeScope(changedKeys(operations));
@@ -74,7 +77,7 @@ export class LeasingWrites {
       .map(({ key, rangeEnd }) => ({ key, rangeEnd }));
     const spans = unownedIntervals.map(spanOf);
     const single = new Map(changed.filter(staysOwned).map(({ key }) => [byteString(key), key]));
-    // What one branch of a transaction lets be owned, another one may not.
+    // One branch of a transaction may allow a key to stay owned while another does not.
     const retainedKeys = [...single].flatMap(([id, key]) => (spans.some((span) => spanHas(span, id)) ? [] : [key]));
     const intervals = [...retainedKeys.map((key) => ({ key, rangeEnd: NO_END })), ...unownedIntervals];
     return {
@@ -84,7 +87,10 @@ export class LeasingWrites {
     };
   }
 
-  /** Succeeds if all is as it is believed to be here: own keys are still owned, and the others by nobody. */
+  /**
+   * Attempts the write. It succeeds if this proxy still owns the keys that it has recorded as owned, and the other keys
+   * have no owner.
+   */
   async #tryWrite(operations: readonly RequestOp[], scope: WriteScope, origin: Origin): Promise<TxnResponse> {
     const { kv, owner } = this.#dependencies;
     const writes = await this.#beginWrites(scope.retainedKeys);
@@ -99,7 +105,7 @@ export class LeasingWrites {
       for (const { key, end } of writes) end(changes.filter((change) => equalBytes(change.key, key)));
       return response;
     } catch (error) {
-      // Nobody knows whether it has happened: neither what the keys are.
+      // The write may or may not have been applied, so the state of these keys is unknown. Release them.
       for (const { key, owned, end } of writes) {
         void owner.release(key, owned.revision);
         end([]);
@@ -126,7 +132,9 @@ export class LeasingWrites {
     });
   }
 
-  /** Makes the keys of others free, and believes of the own ones what the answer says. */
+  /**
+   * Updates this proxy's ownership from the response of a failed attempt, and makes other proxies release their keys.
+   */
   async #resolveConflicts({ header, responses }: TxnResponse, scope: WriteScope, origin: Origin): Promise<void> {
     const { keys, layout } = this.#dependencies;
     const seen = responses.map(({ response }) =>
@@ -148,7 +156,10 @@ export class LeasingWrites {
     await Promise.all(revocations);
   }
 
-  /** Own leasing keys that are in the way: also of acquisitions on their way, and of those whose answer was lost. */
+  /**
+   * Releases this proxy's own leasing keys that block the write, including those from acquisitions whose response was
+   * lost. Waits for acquisitions that are still in flight.
+   */
   async #releaseOwnConflicts(found: readonly KeyValue[], { retainedKeys }: WriteScope): Promise<void> {
     const { keys, layout, leaseId, owner } = this.#dependencies;
     const own = found.filter(({ lease }) => lease === leaseId());

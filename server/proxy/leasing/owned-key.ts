@@ -2,14 +2,17 @@ import { create } from "@bufbuild/protobuf";
 import { KeyValueSchema, type KeyValue } from "../../proto/gen/kv_pb.js";
 import type { KeyChange } from "../keys/changed-keys.ts";
 
-/** Changes of a key that may be on their way, or wait for others that are, before a further one has to wait. */
+/**
+ * The most writes to a key that may be in flight, or completed but not yet applied locally, before another write must
+ * wait.
+ */
 const MAX_UNSETTLED = 128;
 
-/** A key that this proxy owns: nobody else changes it, so that what is known of it is true. */
+/** A key that this proxy owns. No other writer changes it, so its cached state is current. */
 export class OwnedKey {
-  /** Where its leasing key was created. */
+  /** The create revision of its leasing key. */
   readonly revision: bigint;
-  /** When it was read last. */
+  /** When the key was last read. */
   readAtMs: number;
   #kv: KeyValue | undefined;
   #writesInFlight = 0;
@@ -22,22 +25,25 @@ export class OwnedKey {
     this.readAtMs = nowMs;
   }
 
-  /** Whether the state is known: while own changes are on their way, only the cluster knows which of them have happened. */
+  /**
+   * Whether the cached state is valid. While this proxy's writes are in flight, it cannot tell which of them have been
+   * applied.
+   */
   get isSettled(): boolean {
     return this.#writesInFlight === 0;
   }
 
-  /** The key; undefined: there is none. */
+  /** The key's current record, or undefined if the key does not exist. */
   get kv(): KeyValue | undefined {
     return this.#kv;
   }
 
-  /** A promise of fewer changes on their way, if there are too many. */
+  /** If too many writes are unsettled, a promise that resolves once they have settled. */
   get backpressure(): Promise<void> | undefined {
     return this.#writesInFlight + this.#unsettled.length >= MAX_UNSETTLED ? this.#settled.promise : undefined;
   }
 
-  /** Changes are on their way: `end` says which have happened. Answers may overtake each other. */
+  /** Records the start of a write. Call `end` with the changes that took effect. Responses may arrive out of order. */
   beginWrite(): { readonly end: (changes: readonly KeyChange[]) => void } {
     this.#writesInFlight++;
     return {
@@ -58,7 +64,7 @@ export class OwnedKey {
   }
 }
 
-/** What a change makes of a key that has no lease. */
+/** Returns the record that results from applying a change to a key without a lease. */
 function applyChange(kv: KeyValue | undefined, { key, revision, put }: KeyChange): KeyValue | undefined {
   if (!put) return undefined;
   return create(KeyValueSchema, {

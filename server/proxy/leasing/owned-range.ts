@@ -12,18 +12,24 @@ import { isWithinRevisionBounds } from "../../proto/revision-bounds.ts";
 
 const NO_VALUE = new Uint8Array();
 
-/** Whether whoever knows a key's present state can answer the read: it is of one key, of now, and not refused. */
+/**
+ * Checks whether a read can be served from a key's current state: it is a valid read of one key at the current
+ * revision.
+ */
 export function isSingleKeyRead(request: RangeRequest): boolean {
   const { key, rangeEnd, revision } = request;
   return key.length > 0 && rangeEnd.length === 0 && revision === 0n && hasValidSort(request);
 }
 
-/** Whether a cluster knows what the read is to be sorted by; else it refuses it. */
+/** Checks whether the sort order and target are known values. The cluster rejects any others. */
 export function hasValidSort({ sortOrder, sortTarget }: RangeRequest): boolean {
   return SortOrder[sortOrder] !== undefined && SortTarget[sortTarget] !== undefined;
 }
 
-/** What a cluster says to a read of one key; without `kv` there is no such key. */
+/**
+ * Builds the response that the cluster would return for a read of one key. An undefined `kv` means that the key does
+ * not exist.
+ */
 export function singleKeyResponse(
   request: RangeRequest,
   kv: KeyValue | undefined,

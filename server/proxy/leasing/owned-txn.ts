@@ -14,16 +14,16 @@ import { changedKeys } from "../keys/changed-keys.ts";
 import type { OwnedKey } from "./owned-key.ts";
 import { hasValidSort, isSingleKeyRead, singleKeyResponse } from "./owned-range.ts";
 
-/** Longer lists are left to the cluster, which knows its --max-txn-ops (etcd's default is this). */
+/** etcd's default for --max-txn-ops. Longer lists are left to the cluster, which enforces its actual limit. */
 const MAX_TXN_OPS = 128;
 
-/** A key whose present state is known for certain; undefined: only the cluster knows it. */
+/** Returns an owned key whose current state is certain, or undefined if it must be read from the cluster. */
 export type OwnedKeyLookup = (key: Uint8Array) => OwnedKey | undefined;
 
 /**
- * What the cluster would say to a transaction of which all is known that it looks at: the keys of the compares that
- * decide, and those of the branch that they choose, which only reads. Undefined: the cluster has to be asked. All keys
- * are looked at in one moment, so that the answer is of one moment, too.
+ * Evaluates a transaction locally and returns the response that the cluster would return. This requires that the chosen
+ * branch only reads, and that the proxy owns the keys of that branch and of the deciding compares. Returns undefined if
+ * the transaction must go to the cluster. All keys are read synchronously, so the response is a consistent snapshot.
  */
 export function evaluateTxnLocally(
   request: TxnRequest,
@@ -34,7 +34,7 @@ export function evaluateTxnLocally(
   const succeeded = evaluateCompares(request, lookUpOwned);
   if (succeeded === undefined) return undefined;
   const chosen = succeeded ? request.success : request.failure;
-  // Who looks at nothing wants to know how far the cluster is.
+  // A transaction that reads no keys is a request for the cluster's current revision.
   if (request.compare.length + chosen.length === 0) return undefined;
   const innerHeader = create(ResponseHeaderSchema, { revision: header.revision });
   const responses = chosen.map(({ request: { case: kind, value } }) => {
@@ -46,7 +46,10 @@ export function evaluateTxnLocally(
   return create(TxnResponseSchema, { header, succeeded, responses: responseOps });
 }
 
-/** Whether all compares hold: the first one that does not decides, whatever there is to say of the others. */
+/**
+ * Returns whether all compares hold, or undefined if that cannot be decided locally. The first failing compare decides,
+ * regardless of the later ones.
+ */
 function evaluateCompares({ compare: compares }: TxnRequest, lookUpOwned: OwnedKeyLookup): boolean | undefined {
   for (const compare of compares) {
     const owned = compare.rangeEnd.length === 0 ? lookUpOwned(compare.key) : undefined;
@@ -60,7 +63,9 @@ function comparedKey({ version, createRevision, modRevision, lease, value }: Key
   return { version, createRevision, modRevision, lease: () => lease, value: () => value };
 }
 
-/** Whether nothing in it is of a form that the cluster refuses, on whichever branch: such a thing is left to it. */
+/**
+ * Checks that neither branch holds anything that the cluster might reject. Such transactions are left to the cluster.
+ */
 function isSimpleTxn({ compare, success, failure }: TxnRequest): boolean {
   const isShort = Math.max(compare.length, success.length, failure.length) <= MAX_TXN_OPS;
   return isShort && compare.every(({ key }) => key.length > 0) && isSimpleBranch(success) && isSimpleBranch(failure);

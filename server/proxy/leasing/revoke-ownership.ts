@@ -8,10 +8,10 @@ import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 import { watchFrom } from "../watch/watch-from.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** Owners that are asked at once for one change. */
+/** The most revoke requests that are sent concurrently for one interval of a write. */
 const MAX_CONCURRENT_REVOKES = 32;
 
-/** Leasing keys of others, as they were seen in an interval at a revision. */
+/** The leasing keys of other proxies that were found in an interval at a revision. */
 export interface ForeignKeys {
   readonly interval: KeyInterval;
   readonly leasingKeys: readonly KeyValue[];
@@ -19,8 +19,8 @@ export interface ForeignKeys {
 }
 
 /**
- * Asks the owners for these keys and waits until they have given them up: as long as their leases live if they do not
- * answer. Afterwards others may own them again.
+ * Requests that the owners release these keys, and waits until they have. If an owner does not respond, this takes
+ * until its lease expires. Other proxies may acquire the keys again afterwards.
  */
 export async function revokeOwnership(
   foreign: ForeignKeys,
@@ -35,14 +35,17 @@ export async function revokeOwnership(
   await waitForDeletion(foreign, openWatch, origin);
 }
 
-/** Resolves when each of the leasing keys has been deleted after it was seen, or nobody can say any more whether. */
+/**
+ * Resolves when all of the leasing keys have been deleted since they were read, or when a compaction makes that
+ * impossible to determine.
+ */
 async function waitForDeletion({ interval, leasingKeys, revision }: ForeignKeys, openWatch: OpenWatch, origin: Origin) {
   const remaining = new Set<ByteString>(leasingKeys.map(({ key }) => byteString(key)));
   const outcome = Promise.withResolvers<void>();
   const start = { from: revision + 1n, token: origin.metadata("token") };
   const watch = watchFrom(openWatch, interval, start, ({ events, canceled, compactRevision, cancelReason }) => {
     for (const { type, kv } of events) if (kv && type === EventType.DELETE) remaining.delete(byteString(kv.key));
-    // What is compacted is not told any more: the leasing keys have to be looked at again.
+    // Compacted events are never delivered, so the caller must read the leasing keys again.
     if (remaining.size === 0 || compactRevision > 0n) outcome.resolve();
     else if (canceled) outcome.reject(watchRefusedError(cancelReason));
   });

@@ -3,10 +3,10 @@ import { get as getHttps } from "node:https";
 import { isEncrypted, type UpstreamTls } from "../upstream/upstream-channel.ts";
 import type { MetricsText } from "./proxy-http.ts";
 
-/** What a member is given to answer. */
+/** How long a member may take to respond. */
 const TIMEOUT_MS = 10_000;
 
-/** The metrics of a member, by plain HTTP as a scraper would ask, or by HTTPS where calls are encrypted too. */
+/** Fetches a member's metrics over HTTP, or over HTTPS if the gRPC connection to it also uses TLS. */
 export function memberMetrics(endpoint: string, tls: UpstreamTls | undefined): Promise<MetricsText> {
   const scheme = isEncrypted(endpoint, tls) ? "https" : "http";
   const base = /^https?:/.test(endpoint) ? endpoint : `${scheme}://${endpoint}`;

@@ -8,16 +8,16 @@ import type { Origin, Upstream } from "../upstream/upstream.ts";
 /** How long a read and a watch may take. */
 const READ_TIMEOUT_MS = 1000;
 const WATCH_TIMEOUT_MS = 3000;
-/** The key that is read; it need not be there. */
+/** The key that is read. It need not exist. */
 const KEY = Uint8Array.of(0x61);
 
-/** A health as etcd says it in JSON. */
+/** A health result in etcd's JSON format. */
 export interface Health {
   readonly health: "true" | "false";
   readonly reason: string;
 }
 
-/** Whether a linearizable read is answered: a refusal is an answer, too. */
+/** Checks whether a linearizable read gets a response. A permission error also counts as healthy. */
 export async function readHealth(upstream: Upstream): Promise<Health> {
   const [origin, stop] = originWithTimeout(READ_TIMEOUT_MS);
   try {
@@ -31,7 +31,7 @@ export async function readHealth(upstream: Upstream): Promise<Health> {
   }
 }
 
-/** Whether the proxy itself serves reads and watches; `self` is a connection to where it says that it is. */
+/** Checks whether the proxy itself serves reads and watches. `self` is a connection to its advertised address. */
 export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
   if (!self) return { health: "false", reason: "no connection to proxy" };
   const health = await readHealth(self);
@@ -43,7 +43,7 @@ export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
     const first = await stream[Symbol.asyncIterator]().next();
     if (!first.done) return HEALTHY;
   } catch {
-    // Why there is no watch does not matter to who asks for health.
+    // Any failure is reported as a watch timeout below.
   } finally {
     timer.cancel();
     stream.cancel();
@@ -53,7 +53,7 @@ export async function proxyHealth(self: Upstream | undefined): Promise<Health> {
 
 const HEALTHY: Health = { health: "true", reason: "" };
 
-/** An origin that cancels its call after a while. */
+/** Returns an origin that cancels its call after a timeout, and a function that stops the timer. */
 function originWithTimeout(timeoutMs: number): readonly [Origin, () => void] {
   const timedOut = Promise.withResolvers<void>();
   const timer = after(timeoutMs, timedOut.resolve);

@@ -8,11 +8,11 @@ export interface MetricsText {
   readonly text: string;
 }
 
-/** What plain HTTP of a proxy answers with. */
+/** The data sources for a proxy's plain HTTP endpoints. */
 export interface ProxyHttpSources {
-  /** Whether the cluster answers. */
+  /** Checks the health of the cluster. */
   readonly health: () => Promise<Health>;
-  /** Whether the proxy itself does. */
+  /** Checks the health of the proxy itself. */
   readonly proxyHealth: () => Promise<Health>;
   /** The metrics of a member of the cluster. */
   readonly memberMetrics: () => Promise<MetricsText>;
@@ -21,7 +21,10 @@ export interface ProxyHttpSources {
   readonly logger: Logger;
 }
 
-/** `/health` and `/metrics` of the cluster behind, `/proxy/health` and `/proxy/metrics` of the proxy, as etcd has them. */
+/**
+ * Serves `/health` and `/metrics` for the cluster, and `/proxy/health` and `/proxy/metrics` for the proxy, as etcd
+ * does.
+ */
 export function proxyHttp(sources: ProxyHttpSources) {
   return (request: IncomingMessage, response: ServerResponse): Promise<void> =>
     route(sources, request, response).catch((error: unknown) => {

@@ -2,7 +2,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 import type { CacheCounts } from "../services/kv-proxy.ts";
 import type { WatchRanges } from "../watch/watch-ranges.ts";
 
-/** Shows what the proxy saves the cluster, under etcd's names and as etcd's kinds. */
+/** Registers the metrics for caching and watch coalescing, with etcd's names and metric types. */
 export function registerProxyMetrics(metrics: Metrics, cache: CacheCounts, watches: WatchRanges): void {
   metrics.gaugeFunc("etcd_grpc_proxy_cache_hits_total", "Total number of cache hits", () => cache.hits);
   metrics.gaugeFunc("etcd_grpc_proxy_cache_misses_total", "Total number of cache misses", () => cache.misses);

@@ -4,16 +4,19 @@ import type { Implementation } from "../../rpc/service.ts";
 import type { RegisteredProxy } from "./proxy-registry.ts";
 import type { Upstream } from "../upstream/upstream.ts";
 
-/** Whom clients take for the members of the cluster. */
+/** The options that determine which members the proxy lists to its clients. */
 export interface ClusterProxyOptions {
   readonly upstream: Upstream;
-  /** This proxy; undefined: clients are shown the real members. */
+  /** This proxy. If it is undefined, clients see the real members. */
   readonly self: RegisteredProxy | undefined;
-  /** The proxies of its group; none where there is no group. */
+  /** Returns the proxies in this proxy's group, or an empty list if it has no group. */
   readonly proxies: () => readonly RegisteredProxy[];
 }
 
-/** The Cluster service: changes go to the cluster, the list names the proxies, so that clients stay with them. */
+/**
+ * Creates the proxy's Cluster service. Membership changes are forwarded. The member list names the proxies, so that
+ * clients keep using them.
+ */
 export function clusterProxy({ upstream, self, proxies }: ClusterProxyOptions): Implementation<typeof Cluster> {
   const { memberAdd, memberRemove, memberUpdate, memberList, memberPromote } = Cluster.method;
   return {

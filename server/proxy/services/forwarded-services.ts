@@ -5,7 +5,10 @@ import { Lock } from "../../proto/gen/v3lock_pb.js";
 import { bindService, type BoundMethod, type StreamCall } from "../../rpc/service.ts";
 import type { Method, Upstream, UpstreamResponses } from "../upstream/upstream.ts";
 
-/** Services that the proxy passes on as they are: Auth, Maintenance, Lock and Election. Their keys know no namespace, as in etcd. */
+/**
+ * Returns the services that the proxy forwards unchanged: Auth, Maintenance, Lock and Election. As in etcd, the
+ * namespace does not apply to their keys.
+ */
 export function forwardedServices(upstream: Upstream): readonly BoundMethod[] {
   const { snapshot, ...maintenance } = Maintenance.method;
   const { observe, ...election } = Election.method;
@@ -32,7 +35,7 @@ type Forwarded<Methods extends UnaryMethods> = {
   ) => Promise<MessageShape<Methods[Name]["output"]>>;
 };
 
-/** Each method asks the cluster for the same one. */
+/** Implements each method by calling the same method on the cluster. */
 function forwardAll<Methods extends UnaryMethods>(upstream: Upstream, methods: Methods): Forwarded<Methods> {
   const forwarded = Object.entries(methods).map(([name, method]) => [
     name,

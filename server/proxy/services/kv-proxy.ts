@@ -7,20 +7,23 @@ import { RangeCache, type PendingRange } from "./range-cache.ts";
 import type { Origin } from "../upstream/upstream.ts";
 import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 
-/** What is counted of the cache. */
+/** The statistics of the range cache. */
 export interface CacheCounts {
   hits: number;
   misses: number;
   readonly keys: number;
 }
 
-/** The KV service of a proxy, and how its cache does. */
+/** The KV service of a proxy and the statistics of its cache. */
 export interface KvProxy {
   readonly service: Implementation<typeof KV>;
   readonly counts: CacheCounts;
 }
 
-/** The KV service over the cluster's: serializable reads are answered from what was read before, where that is known. */
+/**
+ * Creates the proxy's KV service. It forwards requests to the cluster, and serves serializable reads from a cache of
+ * earlier responses when it can.
+ */
 export function kvProxy(kv: UpstreamKv): KvProxy {
   const cache = new RangeCache();
   const counts = {
@@ -55,7 +58,7 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
     },
     deleteRange: (request, call) => withInvalidation(cache, [request], () => kv.deleteRange(request, call)),
     async txn(request, call) {
-      // A comparison may say that a key is not what is known of it; to be safe, that is forgotten.
+      // A comparison may reveal that a cached key is stale, so invalidate the compared keys to be safe.
       for (const compare of request.compare) cache.invalidate(compare);
       const reads = new TxnReads(cache, request, callerToken(call));
       try {
@@ -79,7 +82,7 @@ function callerToken(call: Origin): string {
   return call.metadata("token") ?? call.metadata("authorization") ?? "";
 }
 
-/** A refusal by the cache is an answer from it, too. */
+/** Runs a cache lookup and counts it as a hit or a miss. A `compacted` error from the cache counts as a hit. */
 function countCacheLookup<T>(get: () => T | undefined, counts: CacheCounts): T | undefined {
   let isHit = true;
   try {
@@ -92,7 +95,7 @@ function countCacheLookup<T>(get: () => T | undefined, counts: CacheCounts): T |
   }
 }
 
-/** Forgets the keys before and after: what was read in between may be from before the change. */
+/** Invalidates the keys both before and after a write, because a read in between may have returned the old state. */
 async function withInvalidation<T>(
   cache: RangeCache,
   changed: readonly KeyInterval[],
@@ -106,7 +109,10 @@ async function withInvalidation<T>(
   }
 }
 
-/** What a transaction that only reads has read answers later reads as well; one that changes could have read before it did. */
+/**
+ * Caches the range results of a read-only transaction. A transaction that writes is not cached, because its reads may
+ * precede its writes.
+ */
 class TxnReads {
   readonly #success: readonly (PendingRange | undefined)[];
   readonly #failure: readonly (PendingRange | undefined)[];

@@ -5,17 +5,20 @@ import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { LeaseRenewals } from "../upstream/lease-renewals.ts";
 import type { Upstream } from "../upstream/upstream.ts";
 
-/** Renewals of one client stream that may wait for the cluster at once. */
+/** The most renewals of one client stream that may be in flight at once. */
 const MAX_OUTSTANDING = 1000;
 
-/** What the Lease service of a proxy works with. */
+/** The dependencies of the proxy's Lease service. */
 export interface LeaseProxyDependencies {
   readonly upstream: Upstream;
   readonly namespace: KeyNamespace | undefined;
   readonly leader: LeaderWatch;
 }
 
-/** The Lease service over the cluster's: renewals share streams, and only keys of the namespace are shown. */
+/**
+ * Creates the proxy's Lease service. Renewals share upstream streams, and a lease's key list includes only keys in the
+ * namespace.
+ */
 export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependencies): Implementation<typeof Lease> {
   const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseLeases } = Lease.method;
   const renewals = new Map<string | undefined, LeaseRenewals>();
@@ -49,7 +52,10 @@ export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependenci
   };
 }
 
-/** Renews what the client asks for, several leases at once; ends when it sends no more and all is answered. */
+/**
+ * Renews the leases that the client requests, concurrently. Returns when the client has stopped sending and all
+ * renewals have a response.
+ */
 async function keepAlive(
   call: StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,
   renewals: LeaseRenewals,

@@ -14,7 +14,7 @@ import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 import { watchFrom } from "../watch/watch-from.ts";
 import type { OpenWatch } from "../watch/watch-ranges.ts";
 
-/** Pause before another try to be registered, or to hear of the others. */
+/** The delay before retrying the registration or the watch on the group. */
 const RETRY_PAUSE_MS = 1000;
 
 /** A proxy that clients can reach. */
@@ -23,21 +23,21 @@ export interface RegisteredProxy {
   readonly address: string;
 }
 
-/** What a registry works with, and who is registered in it. */
+/** The dependencies of a registry, and the proxy to register. */
 export interface ProxyRegistryOptions {
   readonly leases: SessionLeases;
   readonly kv: UpstreamKv;
   readonly openWatch: OpenWatch;
   readonly logger: Logger;
-  /** The proxies that share it are one group. */
+  /** Proxies with the same prefix form one group. */
   readonly prefix: string;
   readonly ttlSeconds: number;
   readonly self: RegisteredProxy;
 }
 
 /**
- * The proxies of a group, kept in the cluster under keys of etcd's naming package: each holds its own with a lease, and
- * watches those of the others. It runs as long as the process.
+ * Tracks the proxies of a group, which are stored in the cluster in the format of etcd's naming package. Each proxy
+ * attaches its own key to a lease and watches the keys of the others. The registry runs until the process exits.
  */
 export class ProxyRegistry {
   readonly #options: ProxyRegistryOptions;
@@ -49,7 +49,7 @@ export class ProxyRegistry {
     void this.#watchGroup();
   }
 
-  /** Those who are registered now, as far as is known. */
+  /** The proxies that are currently known to be registered. */
   get proxies(): readonly RegisteredProxy[] {
     return [...this.#proxies.values()];
   }
@@ -78,7 +78,7 @@ export class ProxyRegistry {
     return lease;
   }
 
-  /** Until the lease is gone. */
+  /** Renews the lease until it expires or is revoked. */
   async #keepAlive(leaseId: bigint): Promise<void> {
     const { leases, ttlSeconds } = this.#options;
     do await pause(renewalPeriodMs(ttlSeconds));
@@ -106,7 +106,7 @@ export class ProxyRegistry {
     }
   }
 
-  /** Until the cluster cancels the watch. */
+  /** Applies changes to the group until the cluster cancels the watch. */
   #watch(keys: KeyInterval, from: bigint): Promise<void> {
     return new Promise((resolve) => {
       const watch = watchFrom(this.#options.openWatch, keys, { from, token: undefined }, (response) => {
@@ -133,12 +133,12 @@ export class ProxyRegistry {
   }
 }
 
-/** What stands in the cluster for a proxy: etcd's naming record, with its name as JSON in JSON. */
+/** Encodes a proxy as etcd's naming record. The name is stored as a JSON string within the JSON. */
 function encodeRecord({ name, address }: RegisteredProxy): string {
   return JSON.stringify({ Op: 0, Addr: address, Metadata: JSON.stringify({ name }) });
 }
 
-/** Undefined: it is no such record. */
+/** Parses a naming record. Returns undefined if the text is not one. */
 function parseRecord(text: string): RegisteredProxy | undefined {
   try {
     const { Addr: address, Metadata: metadata } = JSON.parse(text) as { Addr?: unknown; Metadata?: unknown };

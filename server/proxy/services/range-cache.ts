@@ -5,27 +5,29 @@ import { RangeRequestSchema, type RangeRequest, type RangeResponse } from "../..
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { spanOf, spansOverlap, type KeySpan } from "../keys/key-span.ts";
 
-/** Answers that are kept at most; the one that was not asked for longest goes first (etcd's DefaultMaxEntries). */
+/** The most responses that are cached (etcd's DefaultMaxEntries). The least recently used one is evicted first. */
 const MAX_ENTRIES = 2048;
 
 interface Entry extends KeySpan {
   readonly response: RangeResponse;
-  /** Read at a named revision: later changes do not touch it. */
+  /** Whether the read specified a revision, so that later writes do not affect it. */
   readonly hasFixedRevision: boolean;
 }
 
-/** A range that was asked of the cluster and whose answer may be kept; `forget` ends it in any case. */
+/** A range request in flight whose response may be cached. The caller must always call `discard`. */
 export interface PendingRange {
-  /** Keeps the answer, unless a change of its keys has gone by meanwhile. */
+  /** Caches the response, unless its keys were invalidated while the request was in flight. */
   store(response: RangeResponse): void;
-  /** There was no answer, or it is kept already. */
+  /** Stops tracking the request. Has no effect after `store`. */
   discard(): void;
 }
 
 /**
- * Answers of ranges, for serializable reads: as old as the last change of their keys through this proxy. A change by
- * another way is not seen, as with etcd's proxy. Unlike there an answer is given only to the caller who got it (`caller`
- * is the token), and one that a change overtook on its way is not kept.
+ * Caches range responses for serializable reads. Writes through this proxy invalidate the affected entries. As in
+ * etcd's proxy, writes that bypass it are not detected.
+ *
+ * Unlike etcd's proxy, this cache returns a response only to the caller that first received it (`caller` is the token).
+ * It also does not store a response whose keys were written while the request was in flight.
  */
 export class RangeCache {
   readonly #entries = new Map<string, Entry>();
@@ -41,7 +43,10 @@ export class RangeCache {
     return this.#entries.size;
   }
 
-  /** Undefined: not known. Throws the fault compacted as the cluster would. */
+  /**
+   * Returns the cached response, or undefined on a miss. Throws the fault `compacted` for a compacted revision, as the
+   * cluster would.
+   */
   get(request: RangeRequest, caller: string): RangeResponse | undefined {
     const id = cacheKey(request, caller);
     if (request.revision > 0n && request.revision < this.#compactedRevision) {
@@ -50,13 +55,13 @@ export class RangeCache {
     }
     const entry = this.#entries.get(id);
     if (!entry) return undefined;
-    // The order of a Map is that of its insertions: the last asked for is the last one.
+    // A Map keeps insertion order, so reinserting marks the entry as most recently used.
     this.#entries.delete(id);
     this.#entries.set(id, entry);
     return entry.response;
   }
 
-  /** Says that the answer of a range is on its way. */
+  /** Starts tracking a range request that is about to be sent to the cluster. */
   begin(request: RangeRequest, caller: string): PendingRange {
     const pending = { ...spanOf(request), isStale: false };
     this.#pending.add(pending);
@@ -71,7 +76,7 @@ export class RangeCache {
     };
   }
 
-  /** These keys change or have changed. */
+  /** Invalidates the entries and pending requests for keys that are being written or have been written. */
   invalidate(keys: KeyInterval): void {
     const changed = spanOf(keys);
     for (const pending of this.#pending) if (spansOverlap(pending, changed)) pending.isStale = true;
@@ -79,7 +84,7 @@ export class RangeCache {
       if (!entry.hasFixedRevision && spansOverlap(entry, changed)) this.#entries.delete(id);
   }
 
-  /** What is older than this revision is not answered any more. */
+  /** Records a compaction. Reads below this revision fail afterwards. */
   compact(revision: bigint): void {
     if (revision > this.#compactedRevision) this.#compactedRevision = revision;
   }
@@ -98,7 +103,7 @@ export class RangeCache {
   }
 }
 
-/** What is read linearizably answers a serializable read as well. */
+/** Ignores the `serializable` flag, so that the response to a linearizable read can also serve a serializable one. */
 function cacheKey(request: RangeRequest, caller: string): string {
   return `${caller}\n${byteString(toBinary(RangeRequestSchema, { ...request, serializable: true }))}`;
 }

@@ -1,19 +1,26 @@
 import type { Random } from "../../base/prng.ts";
 
-/** Where connections may go, with what a DNS SRV record says of it; without one both numbers are 0. */
+/**
+ * A destination for connections, with the priority and weight from its DNS SRV record. Both are 0 if it has no record.
+ */
 export interface Remote {
   readonly host: string;
   readonly port: number;
-  /** Only the live ones of the lowest priority are used. */
+  /** Only the active remotes with the lowest priority value are used. */
   readonly priority: number;
-  /** Its share among those of the same priority; 0: almost none beside others that have one. */
+  /**
+   * The remote's share among those of the same priority. A remote with weight 0 is rarely picked if others have a
+   * weight.
+   */
   readonly weight: number;
 }
 
-/** One pick in so many goes to a remote without weight, where others have one (RFC 2782: "a very small chance"). */
+/**
+ * If some remotes have a weight, one in this many picks goes to a remote without one (RFC 2782: "a very small chance").
+ */
 const UNWEIGHTED_ONE_IN = 100;
 
-/** Chooses the remote of the next connection: by priority and weight, in turn where there are no weights. */
+/** Chooses the remote for the next connection by priority and weight, or round-robin if there are no weights. */
 export class RemotePicker<R extends Remote> {
   readonly #remotes: readonly R[];
   readonly #random: Random;
@@ -25,7 +32,7 @@ export class RemotePicker<R extends Remote> {
     this.#random = random;
   }
 
-  /** Those that are not picked. */
+  /** The deactivated remotes, which are never picked. */
   get inactive(): readonly R[] {
     return [...this.#inactive];
   }
@@ -38,7 +45,7 @@ export class RemotePicker<R extends Remote> {
     this.#inactive.delete(remote);
   }
 
-  /** Undefined: none is live. */
+  /** Returns the next remote, or undefined if none is active. */
   pick(): R | undefined {
     const live = this.#remotes.filter((remote) => !this.#inactive.has(remote));
     const best = Math.min(...live.map(({ priority }) => priority));

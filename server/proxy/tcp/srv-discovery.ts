@@ -3,28 +3,30 @@ import { connect } from "node:tls";
 import type { Logger } from "../../ports/logger.ts";
 import type { Remote } from "./remote-picker.ts";
 
-/** How long an endpoint may take to show its certificate. */
+/** How long an endpoint may take to complete the TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 5000;
 
-/** An endpoint that DNS names, as a URL, and what its record says. */
+/** An endpoint from an SRV record, with its URL. */
 export interface DiscoveredEndpoint extends Remote {
   readonly url: string;
 }
 
-/** Which records are asked for, and what is asked of the endpoints in them. */
+/** The options for looking up SRV records and validating their endpoints. */
 export interface SrvDiscovery {
-  /** --discovery-srv: the domain that is asked; also the name that certificates have to have. */
+  /** The domain to query (--discovery-srv). The endpoints' certificates must also be valid for this name. */
   readonly domain: string;
-  /** --discovery-srv-name, which is put behind the name of the service. */
+  /** The suffix for the service name (--discovery-srv-name). */
   readonly serviceName: string;
-  /** Whether records are taken as they are: --insecure-discovery. */
+  /** Whether endpoints are accepted without validation (--insecure-discovery). */
   readonly isInsecure: boolean;
   readonly ca: Uint8Array | undefined;
   readonly logger: Logger;
   readonly lookup?: typeof resolveSrv;
 }
 
-/** The endpoints of `_etcd-client-ssl._tcp.DOMAIN` and `_etcd-client._tcp.DOMAIN`; rejects if neither can be had. */
+/**
+ * Returns the endpoints of `_etcd-client-ssl._tcp.DOMAIN` and `_etcd-client._tcp.DOMAIN`. Rejects if both lookups fail.
+ */
 export async function discoverEndpoints(options: SrvDiscovery): Promise<readonly DiscoveredEndpoint[]> {
   const { domain, logger, isInsecure } = options;
   const secure = await lookUp(options, "etcd-client-ssl", "https");
@@ -67,7 +69,7 @@ async function lookUp(
   }
 }
 
-/** Why an endpoint is not used; undefined: it has shown a certificate for the domain. */
+/** Returns the reason for rejecting an endpoint, or undefined if it presents a valid certificate for the domain. */
 function validateEndpoint(
   { url, host, port }: DiscoveredEndpoint,
   { domain, ca }: SrvDiscovery,

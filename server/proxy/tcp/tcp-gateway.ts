@@ -7,24 +7,24 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Random } from "../../base/prng.ts";
 import { RemotePicker, type Remote } from "./remote-picker.ts";
 
-/** Used where the delay is 0 (etcd's tcpproxy). */
+/** The retry delay to use if the configured one is 0 (etcd's tcpproxy). */
 const DEFAULT_RETRY_DELAY_MS = 5 * 60 * 1000;
 
-/** Where connections go, and what the gateway runs with. */
+/** The configuration and dependencies of a TCP gateway. */
 export interface TcpGatewayOptions {
   readonly remotes: readonly Remote[];
-  /** How long a remote that refused a connection is left alone. */
+  /** The interval at which remotes that refused a connection are tried again. */
   readonly retryDelayMs: number;
-  /** More are hung up on: each takes another one to a member. */
+  /** Client connections beyond this limit are closed. Each accepted one needs a second connection to a member. */
   readonly maxConnections: number;
-  /** Each connection is work of its own. */
+  /** Confines a bug to the connection in which it occurred. */
   readonly guard: ClientGuard;
   readonly logger: Logger;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** Passes connections on to members as they are, each to one that takes it. */
+/** Forwards each TCP connection unchanged to a member that accepts it. */
 export class TcpGateway {
   readonly #options: TcpGatewayOptions;
   readonly #picker: RemotePicker<Remote>;
@@ -35,14 +35,14 @@ export class TcpGateway {
     this.#options = options;
     this.#retryDelayMs = options.retryDelayMs === 0 ? DEFAULT_RETRY_DELAY_MS : options.retryDelayMs;
     this.#picker = new RemotePicker(options.remotes, options.random);
-    // What one side has ended is open for the other one until it has ended too.
+    // When one side half-closes the connection, the other side can keep sending until it closes too.
     this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (client) => {
       guardSocket(options.guard, client, () => this.#serve(client));
     });
     this.#server.maxConnections = options.maxConnections;
   }
 
-  /** Resolves with the port once connections are taken; rejects with the system's error. */
+  /** Resolves with the port once the gateway is listening. Rejects with the system's error. */
   async listen(target: { readonly host: string; readonly port: number }): Promise<number> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
@@ -74,7 +74,7 @@ export class TcpGateway {
     pipeBothWays(client, member);
   }
 
-  /** Undefined: there is nobody who takes a connection. */
+  /** Connects to a member. Returns undefined if no remote accepts the connection. */
   async #connect(): Promise<Socket | undefined> {
     for (let remote = this.#picker.pick(); remote !== undefined; remote = this.#picker.pick()) {
       try {
@@ -104,7 +104,7 @@ export class TcpGateway {
   }
 }
 
-/** `host:port`, as a remote is named in the log. */
+/** Formats a remote as `host:port` for the log. */
 export function addressOf({ host, port }: Remote): string {
   return `${host.includes(":") ? `[${host}]` : host}:${String(port)}`;
 }
@@ -120,7 +120,7 @@ function dial({ host, port }: Remote): Promise<Socket> {
   });
 }
 
-/** Until one of them breaks or both have ended. */
+/** Pipes data in both directions until one socket fails or both have ended. */
 function pipeBothWays(client: Socket, member: Socket): void {
   for (const [from, to] of [
     [client, member],

@@ -5,14 +5,17 @@ import type { Logger } from "../../ports/logger.ts";
 import { pause } from "../../timers/pause.ts";
 import type { Upstream } from "./upstream.ts";
 
-/** Keeps the endpoints what the members of the cluster advertise: --endpoints-auto-sync-interval. Runs as long as the process. */
+/**
+ * Periodically replaces the endpoints with the client URLs that the members advertise (--endpoints-auto-sync-interval).
+ * Runs until the process exits.
+ */
 export async function syncEndpoints(upstream: Upstream, intervalMs: number, logger: Logger): Promise<never> {
   for (;;) {
     await pause(intervalMs, { keepsAlive: false });
     try {
       const request = create(MemberListRequestSchema, { linearizable: true });
       const { members } = await upstream.unary(Cluster.method.memberList, request);
-      // A learner serves next to nothing, and who has no name has not started yet.
+      // A learner serves almost no requests, and a member without a name has not started yet.
       const voters = members.filter(({ isLearner, name }) => !isLearner && name !== "");
       const endpoints = voters.flatMap(({ clientURLs }) => clientURLs).toSorted();
       if (endpoints.length === 0 || endpoints.join() === upstream.endpoints.join()) continue;

@@ -5,22 +5,27 @@ import { pause } from "../../timers/pause.ts";
 import { after } from "../../timers/after.ts";
 import { originWith, type Origin, type Upstream } from "./upstream.ts";
 
-/** A key that is watched only to hear of the leader's loss, at a revision that never comes (etcd's grpcproxy/leader). */
+/**
+ * A key that is watched only to detect the loss of the leader, from a revision that is never reached (etcd's
+ * grpcproxy/leader).
+ */
 const KEY = new TextEncoder().encode("__lostleader");
 const UNREACHABLE_REVISION = 2n ** 63n - 3n;
-/** Pause before the cluster is asked again whether it has a leader. */
+/** The delay before checking again whether the cluster has a leader. */
 const RETRY_PAUSE_MS = 100;
-/** The wait for the cluster's first word on it, which a stream is not held up for longer. */
+/** How long to wait for the watch's first response before assuming that there is no leader. */
 const FIRST_RESPONSE_TIMEOUT_MS = 1000;
 
-/** What a stream that goes on only with a leader holds. */
+/** A subscription to leader loss, held by a stream that requires a leader. */
 export interface LeaderGuard {
-  /** Rejects with no-leader once there is none. */
+  /** Rejects with `no-leader` when the cluster has no leader. */
   readonly lost: Promise<never>;
   stop(): void;
 }
 
-/** Whether the cluster has a leader, for streams that ask for one. It is watched from the first such stream on. */
+/**
+ * Tracks whether the cluster has a leader, for streams that require one. The watch starts with the first such stream.
+ */
 export class LeaderWatch {
   readonly #upstream: Upstream;
   readonly #guards = new Set<(error: Error) => void>();
@@ -31,12 +36,12 @@ export class LeaderWatch {
     this.#upstream = upstream;
   }
 
-  /** Undefined: the caller does not ask for a leader. */
+  /** Subscribes a call to leader loss. Returns undefined if the call does not require a leader. */
   guard(call: Origin): LeaderGuard | undefined {
     if (call.metadata("hasleader") !== "true") return undefined;
     if (!this.#isWatching) void this.#watch();
     const { promise, reject } = Promise.withResolvers<never>();
-    // The stream may be over before the leader is.
+    // The stream may end before the leader is lost, so avoid an unhandled rejection.
     promise.catch(() => undefined);
     if (this.#hasLeader === false) reject(new DomainError("no-leader"));
     else this.#guards.add(reject);
@@ -54,7 +59,7 @@ export class LeaderWatch {
       try {
         await this.#watchOnce();
       } catch {
-        // Whatever it was: who is asked for a leader and gives no stream has none.
+        // Any failure of a stream that requires a leader is treated as the loss of the leader.
       }
       this.#onLeaderLost();
       await pause(RETRY_PAUSE_MS, { keepsAlive: false });
@@ -70,7 +75,7 @@ export class LeaderWatch {
     });
     try {
       for await (const { created, canceled } of stream) {
-        // Who may not watch the key has heard from a member that has a leader.
+        // Even a watch that is denied proves that the member has a leader.
         if (created || canceled) this.#hasLeader = true;
       }
     } finally {

@@ -9,9 +9,9 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import { pause } from "../../timers/pause.ts";
 import { originWith, type Upstream, type UpstreamStream } from "./upstream.ts";
 
-/** How long a renewal may take, other members included; then its client learns that there was no answer. */
+/** How long a renewal is retried, including on other members, before its client gets the error. */
 const RENEWAL_TIMEOUT_MS = 10_000;
-/** Pause before renewals that a member did not answer are sent to another one. */
+/** The delay before failed renewals are sent to another member. */
 const RETRY_PAUSE_MS = 100;
 
 type Stream = UpstreamStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
@@ -20,7 +20,10 @@ interface Renewal extends PromiseWithResolvers<LeaseKeepAliveResponse> {
   readonly startedAtMs: number;
 }
 
-/** Renewals of leases, of all clients with the same token: one stream to the cluster, and one renewal of a lease at a time. */
+/**
+ * Renews leases for all clients that use the same token. They share one stream to the cluster, with at most one renewal
+ * per lease in flight.
+ */
 export class LeaseRenewals {
   readonly #upstream: Upstream;
   readonly #token: string | undefined;
@@ -33,12 +36,12 @@ export class LeaseRenewals {
     this.#token = token;
   }
 
-  /** Whether nobody needs the stream any more. */
+  /** Whether the stream has no users left. */
   get isUnused(): boolean {
     return this.#users === 0;
   }
 
-  /** Who renews leases says so; the stream ends when the last one has left. */
+  /** Registers a user of the stream. The stream is closed when its last user calls `leave`. */
   join(): void {
     this.#users++;
   }
@@ -50,7 +53,7 @@ export class LeaseRenewals {
     this.#stream = undefined;
   }
 
-  /** Renews a lease, or waits for the renewal that is on its way. */
+  /** Renews a lease, or waits for the renewal that is already in flight. */
   renew(id: bigint): Promise<LeaseKeepAliveResponse> {
     const pending = this.#waiting.get(id);
     if (pending) return pending.promise;
@@ -83,7 +86,10 @@ export class LeaseRenewals {
     await this.#retryPending(failure);
   }
 
-  /** A renewal may be sent twice: the second one changes nothing. */
+  /**
+   * Retries the pending renewals after a transient stream failure, and rejects them otherwise. Sending a renewal twice
+   * is harmless.
+   */
   async #retryPending(failure: unknown): Promise<void> {
     const isTransient = failure instanceof RpcError && failure.code === Code.UNAVAILABLE;
     const nowMs = performance.now();

@@ -1,11 +1,11 @@
 import { Code, RpcError } from "../../rpc/status.ts";
 
-/** How often each endpoint may have answered from the past before there is no hope (etcd's ordering package). */
+/** How many stale responses per endpoint are tolerated before a read fails (etcd's ordering package). */
 const MAX_ROUNDS = 5;
 
 /**
- * Keeps the revisions of answers from falling, whichever member gives them: an answer from the past is thrown away and
- * the next member asked (--experimental-serializable-ordering).
+ * Keeps the revisions of responses from decreasing, whichever member serves them
+ * (--experimental-serializable-ordering). A stale response is discarded, and the read is retried on the next member.
  */
 export class RevisionOrder {
   readonly #endpointCount: () => number;
@@ -18,7 +18,7 @@ export class RevisionOrder {
   async read<Response extends { readonly header?: { readonly revision: bigint } | undefined }>(
     send: () => Promise<Response>,
   ): Promise<Response> {
-    // Others may move it on while this read is on its way; it is measured by what was known when it began.
+    // Concurrent reads may raise the revision while this one is in flight, so compare with its value at the start.
     const minRevision = this.#revision;
     for (let attempt = 0; attempt <= MAX_ROUNDS * this.#endpointCount(); attempt++) {
       const response = await send();

@@ -4,23 +4,23 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import { LeaseRenewals } from "./lease-renewals.ts";
 import type { Upstream } from "./upstream.ts";
 
-/** A lease as the cluster has granted it. */
+/** A lease that the cluster has granted. */
 export interface GrantedLease {
   readonly leaseId: bigint;
   readonly ttlSeconds: number;
-  /** The cluster's revision then. */
+  /** The cluster's revision at the time of the grant. */
   readonly revision: bigint;
 }
 
-/** The proxy's own leases: it takes and keeps them in nobody's name. */
+/** Manages the proxy's own leases, which it grants and renews without credentials. */
 export interface SessionLeases {
   grant(ttlSeconds: number): Promise<GrantedLease>;
-  /** The seconds that it lives from now; 0: it has ended. */
+  /** Renews a lease and returns its remaining TTL in seconds, or 0 if it has expired or was revoked. */
   renew(leaseId: bigint): Promise<number>;
   revoke(leaseId: bigint): Promise<void>;
 }
 
-/** Leases of the cluster. */
+/** Creates a `SessionLeases` that uses the upstream cluster. */
 export function sessionLeases(upstream: Upstream): SessionLeases {
   const { leaseGrant, leaseRevoke } = Lease.method;
   const renewals = new LeaseRenewals(upstream, undefined);

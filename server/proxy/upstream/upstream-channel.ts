@@ -8,27 +8,27 @@ import {
   type ChannelOptions,
 } from "@grpc/grpc-js";
 
-/** How connections to the cluster are encrypted; PEM texts. */
+/** The TLS settings for connections to the cluster. Certificates and the key are in PEM format. */
 export interface UpstreamTls {
   readonly ca?: Uint8Array | undefined;
   readonly cert?: Uint8Array | undefined;
   readonly key?: Uint8Array | undefined;
-  /** Takes every certificate: --insecure-skip-tls-verify. */
+  /** Whether any server certificate is accepted (--insecure-skip-tls-verify). */
   readonly isUnverified?: boolean;
 }
 
-/** What connections to the cluster are made with. */
+/** The settings for connections to the cluster. */
 export interface ChannelSettings {
   readonly tls: UpstreamTls | undefined;
   readonly maxSendBytes?: number;
   readonly maxReceiveBytes?: number;
-  /** 0 or absent: no keep-alive pings. */
+  /** Keepalive pings are disabled if this is 0 or unset. */
   readonly keepaliveTimeMs?: number;
   readonly keepaliveTimeoutMs?: number;
   readonly pingsWithoutCalls?: boolean;
 }
 
-/** Node takes no address as the name that a client asks a TLS server for (RFC 6066); this one stands for "none". */
+/** A placeholder server name for endpoints that are IP addresses, which Node does not accept for SNI (RFC 6066). */
 const NO_SERVER_NAME = "address.invalid";
 
 /** The connection to one endpoint of the cluster. */
@@ -36,7 +36,10 @@ export class UpstreamChannel {
   readonly endpoint: string;
   readonly grpc: GrpcClient;
 
-  /** An endpoint is `host:port` or a URL. What its scheme says of encryption counts; without one, the settings do. */
+  /**
+   * `endpoint` is `host:port` or a URL. A URL's scheme determines whether TLS is used. Without a scheme, the settings
+   * do.
+   */
   constructor(endpoint: string, settings: ChannelSettings) {
     this.endpoint = endpoint;
     const target = targetOf(endpoint);
@@ -53,12 +56,12 @@ export class UpstreamChannel {
     });
   }
 
-  /** Whether a call would leave at once; one that is not connected begins to connect. */
+  /** Whether the channel is connected. Reading this makes an idle channel start to connect. */
   get isReady(): boolean {
     return this.#state() === connectivityState.READY;
   }
 
-  /** Whether it is known that nobody answers now. */
+  /** Whether the last connection attempt failed. */
   get isUnreachable(): boolean {
     return this.#state() === connectivityState.TRANSIENT_FAILURE;
   }
@@ -85,7 +88,7 @@ function channelOptions(settings: ChannelSettings): ChannelOptions {
     "grpc.max_receive_message_length": maxReceiveBytes,
     "grpc.max_send_message_length": maxSendBytes,
     "grpc.enable_channelz": 0,
-    // A connection that was lost is wanted back soon: whoever calls meanwhile is told that nobody answers.
+    // Reconnect quickly, because calls fail as unavailable until the connection is back.
     "grpc.initial_reconnect_backoff_ms": 100,
     "grpc.max_reconnect_backoff_ms": 1000,
     "grpc-node.max_session_memory": Number.MAX_SAFE_INTEGER,
@@ -101,13 +104,16 @@ function targetOf(endpoint: string): string {
   return scheme === "" ? endpoint : (rest.split("/", 1)[0] ?? "");
 }
 
-/** The host of `host:port`, of `[address]:port`, or all of it. */
+/** Returns the host of `host:port` or `[address]:port`. Any other target is returned unchanged. */
 function hostOf(target: string): string {
   const [, bracketed, plain] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
   return bracketed ?? plain ?? target;
 }
 
-/** `name` is what the certificate is checked for, an address too; grpc-js would check the name that it asks for. */
+/**
+ * Creates credentials that verify the certificate against `name`, which may be an IP address. By default, grpc-js would
+ * verify it against the SNI name.
+ */
 function tlsCredentials({ ca, cert, key, isUnverified = false }: UpstreamTls, name: string): ChannelCredentials {
   return credentials.createSsl(pem(ca), pem(key), pem(cert), {
     rejectUnauthorized: !isUnverified,

@@ -16,7 +16,7 @@ import type { KeyNamespace } from "../keys/key-namespace.ts";
 import type { RevisionOrder } from "./revision-order.ts";
 import type { Origin, Upstream } from "./upstream.ts";
 
-/** The keys of the cluster, as the clients of the proxy see them. */
+/** The cluster's KV API, with keys as the proxy's clients see them. */
 export interface UpstreamKv {
   range(request: RangeRequest, origin: Origin): Promise<RangeResponse>;
   put(request: PutRequest, origin: Origin): Promise<PutResponse>;
@@ -25,7 +25,10 @@ export interface UpstreamKv {
   compact(request: CompactionRequest, origin: Origin): Promise<CompactionResponse>;
 }
 
-/** Within a namespace if there is one, and never back in time if `order` is to be kept. */
+/**
+ * Creates a KV that forwards to the cluster. It applies `namespace` if one is given, and uses `order`, if given, to
+ * keep read revisions from decreasing.
+ */
 export function upstreamKv(
   upstream: Upstream,
   namespace: KeyNamespace | undefined,
@@ -57,7 +60,7 @@ export function upstreamKv(
   };
 }
 
-/** A transaction that changes something must not be asked twice. */
+/** Only read-only transactions may be retried. One that writes must not be sent twice. */
 function isReadOnly(request: TxnRequest): boolean {
   return changedByTxn(request).length === 0;
 }

@@ -8,12 +8,13 @@ import { originWith, type Origin, type Upstream } from "./upstream.ts";
 import type { WatchSource } from "../watch/watch-broadcast.ts";
 import type { OpenWatch, WatchSink } from "../watch/watch-ranges.ts";
 
-/** Pause before a watch that was lost with its member begins anew elsewhere. */
+/** The delay before a watch whose member failed is resumed on another member. */
 const RESUME_PAUSE_MS = 100;
 
 /**
- * Watches of the cluster that outlive the member that serves them: each goes on where it was. Those that need a leader
- * leave a member that has none, where they would hear nothing.
+ * Returns a function that opens watches on the cluster. If its member fails, a watch resumes on another member from
+ * where it stopped. A watch that requires a leader also leaves a member that has none, because it would receive no
+ * events there.
  */
 export function upstreamWatches(
   upstream: Upstream,
@@ -50,7 +51,7 @@ class UpstreamWatch implements WatchSource {
   }
 
   async run(keys: KeyInterval): Promise<void> {
-    // Whoever opens the watch has to know it before it says something.
+    // Yield first, so that the caller has the watch object before any response is delivered.
     await Promise.resolve();
     while (!this.#isClosed) {
       try {
@@ -66,7 +67,7 @@ class UpstreamWatch implements WatchSource {
     }
   }
 
-  /** Until the stream ends or the cluster cancels the watch. */
+  /** Delivers the responses of one upstream stream until that stream ends or the watch is closed. */
   async #watchOnce({ key, rangeEnd }: KeyInterval): Promise<void> {
     if (this.#isClosed) return;
     const stream = this.#upstream.duplex(Watch.method.watch, this.#origin);
@@ -83,7 +84,7 @@ class UpstreamWatch implements WatchSource {
   }
 
   #deliver(response: WatchResponse): void {
-    // A watch that goes on was created long ago, as far as its clients know.
+    // The clients of a resumed watch have already received its "created" response.
     if (response.created && !response.canceled && this.#isCreated) return;
     this.#isCreated ||= response.created;
     this.#namespace?.stripEvents(response.events);
@@ -96,7 +97,7 @@ class UpstreamWatch implements WatchSource {
   }
 }
 
-/** Whether another try may help: the member went away, or has no leader. */
+/** Checks whether a retry may help, because the member is unreachable or has no leader. */
 function isTransient(error: unknown): boolean {
   return error instanceof RpcError && (error.code === Code.UNAVAILABLE || error.code === Code.INTERNAL);
 }

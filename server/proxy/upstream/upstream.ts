@@ -9,15 +9,18 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import { pause } from "../../timers/pause.ts";
 import { UpstreamChannel, type ChannelSettings } from "./upstream-channel.ts";
 
-/** The call for which the cluster is asked: its credentials go along, and its end ends the call of the cluster. */
+/**
+ * The client call on whose behalf the cluster is called. Its credentials are forwarded, and canceling it cancels the
+ * upstream call.
+ */
 export type Origin = Pick<CallContext, "metadata" | "onCancelled">;
 
-/** What the cluster sends; leaving the loop, or `cancel`, ends the call. */
+/** The responses of an upstream stream. Leaving the loop or calling `cancel` ends the call. */
 export interface UpstreamResponses<Response> extends AsyncIterable<Response> {
   cancel(): void;
 }
 
-/** A call of the cluster in which both sides send at will. */
+/** A bidirectional stream to the cluster. */
 export interface UpstreamStream<Request, Response> extends UpstreamResponses<Response> {
   send(request: Request): void;
 }
@@ -29,25 +32,28 @@ export type Method<Kind extends DescMethod["methodKind"], I extends DescMessage,
   readonly output: O;
 };
 
-/** Metadata of a caller that the cluster has to see: who it is, and whether it wants an answer without a leader. */
+/** The metadata that is forwarded to the cluster: the caller's credentials, and whether it requires a leader. */
 const FORWARDED_METADATA = ["token", "authorization", "hasleader"] as const;
-/** etcd's client gives up after so many attempts. */
+/** The same limit as in etcd's client. */
 const MAX_ATTEMPTS = 100;
-/** Pause after each endpoint has been asked once (etcd's backoffWaitBetween). */
+/** The delay after each round of attempts on all endpoints (etcd's backoffWaitBetween). */
 const ROUND_PAUSE_MS = 25;
-/** How long the first connection to any of several endpoints is waited for, and how often that is looked at. */
+/** How long to wait for any of several endpoints to connect, and how often to check. */
 const CONNECT_TIMEOUT_MS = 1000;
 const CONNECT_POLL_MS = 20;
 
-/** A caller of its own: nobody's credentials, no end before the answer. */
+/** The origin of the proxy's own calls. It has no credentials and is never canceled. */
 export const NO_ORIGIN: Origin = { metadata: () => undefined, onCancelled: () => undefined };
 
-/** Somebody's token, where the call itself is over or is one of many. */
+/**
+ * Creates an origin with the given metadata that is never canceled. Use it for upstream calls that outlive a client's
+ * call or are shared by several.
+ */
 export function originWith(metadata: Readonly<Record<string, string | undefined>>): Origin {
   return { metadata: (key) => metadata[key], onCancelled: () => undefined };
 }
 
-/** The cluster behind the proxy: each call goes to the next of the endpoints that are connected. */
+/** A client for the cluster behind the proxy. Calls are distributed round-robin over the connected endpoints. */
 export class Upstream {
   readonly #settings: ChannelSettings;
   #channels: readonly UpstreamChannel[];
@@ -63,7 +69,7 @@ export class Upstream {
     return this.#channels.map(({ endpoint }) => endpoint);
   }
 
-  /** From now on these are asked; calls under way at others end as they would have. */
+  /** Uses these endpoints for new calls. Calls in flight on removed endpoints run to completion. */
   replaceEndpoints(endpoints: readonly string[]): void {
     const previous = new Map(this.#channels.map((channel) => [channel.endpoint, channel]));
     this.#channels = endpoints.map(
@@ -73,7 +79,10 @@ export class Upstream {
     for (const channel of previous.values()) if (!retained.has(channel)) channel.close();
   }
 
-  /** Asks until there is an answer: a read of any endpoint in turn, a change only as long as it was never sent. */
+  /**
+   * Makes a unary call with retries. A read is retried on each endpoint in turn. A write is retried only if it was
+   * never sent.
+   */
   async unary<I extends DescMessage, O extends DescMessage>(
     method: Method<"unary", I, O>,
     request: MessageShape<I>,
@@ -88,14 +97,14 @@ export class Upstream {
       } catch (error) {
         if (!(error instanceof RpcError) || attempt >= MAX_ATTEMPTS || cancellation.isCancelled) throw error;
         const hasTriedAllEndpoints = attempt >= this.#channels.length;
-        // The deadline is the caller's, or the cluster's own: more time is not to be had.
+        // An expired deadline is the caller's or the cluster's own, so there is no time left to retry.
         if (error.code === Code.DEADLINE_EXCEEDED || !mayRetry(codec.path, error, hasTriedAllEndpoints)) throw error;
         if (attempt % this.#channels.length === 0) await pause(ROUND_PAUSE_MS);
       }
     }
   }
 
-  /** Asks one endpoint for a stream; its end is the caller's to judge. */
+  /** Opens a server stream on one endpoint. It is not retried: the caller handles failures. */
   serverStream<I extends DescMessage, O extends DescMessage>(
     method: Method<"server_streaming", I, O>,
     request: MessageShape<I>,
@@ -109,7 +118,7 @@ export class Upstream {
     return { cancel: () => call.cancel(), [Symbol.asyncIterator]: () => callResponses<MessageShape<O>>(call) };
   }
 
-  /** The same for a stream in both directions. */
+  /** Opens a bidirectional stream on one endpoint. It is not retried: the caller handles failures. */
   duplex<I extends DescMessage, O extends DescMessage>(
     method: Method<"bidi_streaming", I, O>,
     origin: Origin = NO_ORIGIN,
@@ -129,7 +138,10 @@ export class Upstream {
     for (const channel of this.#channels) channel.close();
   }
 
-  /** With several endpoints, one that is connected is waited for a while: another may never answer. */
+  /**
+   * Picks the next channel. With several endpoints, it first waits briefly for one to connect, because an unconnected
+   * one may never respond.
+   */
   async #pick(): Promise<UpstreamChannel> {
     const deadline = performance.now() + CONNECT_TIMEOUT_MS;
     while (this.#channels.length > 1 && performance.now() < deadline) {
@@ -149,7 +161,7 @@ export class Upstream {
   }
 }
 
-/** The end of a call that may have to end several others in turn. */
+/** The cancellation state of a client call, shared by its successive upstream attempts. */
 interface Cancellation {
   isCancelled: boolean;
   cancel: () => void;
@@ -179,7 +191,7 @@ function callOnce<I extends DescMessage, O extends DescMessage>(
     cancellation.cancel = () => {
       call.cancel();
     };
-    // The caller may have gone while a connection was waited for.
+    // The caller may have canceled during the wait for a connection.
     if (cancellation.isCancelled) call.cancel();
   });
 }

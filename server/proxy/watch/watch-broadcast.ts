@@ -2,16 +2,16 @@ import { FROM_NOW_ON, nextRevisionAfter } from "../../client/watch-position.ts";
 import type { ResponseHeader, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import type { WatchReceiver } from "./watch-receiver.ts";
 
-/** A watch of the cluster, as whoever shares it out needs it. */
+/** A handle to an upstream watch. */
 export interface WatchSource {
-  /** Ends the watch of the cluster; nothing is delivered any more. */
+  /** Closes the upstream watch. No more responses are delivered. */
   close(): void;
 }
 
-/** One watch of the cluster and those who share it. It knows how far it has come, which decides who may join. */
+/** One upstream watch and the watchers that share it. Its current revision determines which watchers may join. */
 export class WatchBroadcast {
   readonly receivers = new Set<WatchReceiver>();
-  /** In whose name the cluster is asked. */
+  /** The token with which the upstream watch was opened. */
   readonly token: string | undefined;
   readonly #source: WatchSource;
   #nextRevision: bigint;
@@ -25,7 +25,10 @@ export class WatchBroadcast {
     this.#source = open(this);
   }
 
-  /** Where the watch goes on; FROM_NOW_ON before it has begun with what comes next. */
+  /**
+   * The next revision that the watch will deliver. For a watch without a start revision, this is FROM_NOW_ON until its
+   * first response.
+   */
   get nextRevision(): bigint {
     return this.#nextRevision;
   }
@@ -34,7 +37,7 @@ export class WatchBroadcast {
     return this.#responseCount > 0;
   }
 
-  /** Hands a response of the cluster to all. */
+  /** Delivers an upstream response to all receivers. */
   deliver(response: WatchResponse): void {
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
     this.#responseCount++;
@@ -42,20 +45,23 @@ export class WatchBroadcast {
     for (const receiver of this.receivers) receiver.receive(response);
   }
 
-  /** Takes a new watcher in, if everything that it wants to see is still to come. */
+  /** Adds a watcher, unless it needs events that the broadcast has already passed. Returns whether it was added. */
   admit(receiver: WatchReceiver, createdResponse: (header: ResponseHeader | undefined) => WatchResponse): boolean {
     const { nextRevision } = receiver;
-    // Whatever comes next is too late for whoever names a revision.
+    // A broadcast that starts at the current revision may miss events for a watcher with an explicit start revision.
     const isFromNowOn = this.#nextRevision === FROM_NOW_ON;
     const isTooLate = this.#nextRevision > nextRevision || (isFromNowOn && nextRevision !== FROM_NOW_ON);
     if (isTooLate) return false;
     this.receivers.add(receiver);
-    // The cluster has said "created" already; whoever comes later hears it from here.
+    // The cluster has already sent its "created" response, so a late watcher gets one from the proxy.
     if (this.hasBegun) receiver.receive(createdResponse(this.#lastHeader));
     return true;
   }
 
-  /** Takes over those of a broadcast that is just as far. Behind one that still reads history they would wait, and be overtaken by a compaction. */
+  /**
+   * Takes over the receivers of another broadcast, but only one at the same revision. If they joined a broadcast that
+   * is still reading history, they would have to wait, and a compaction could cancel them.
+   */
   absorb(other: WatchBroadcast): boolean {
     if (!this.hasBegun || other.nextRevision !== this.#nextRevision) return false;
     for (const receiver of other.receivers) this.receivers.add(receiver);

@@ -4,13 +4,13 @@ import type { KeyInterval } from "../keys/key-namespace.ts";
 import type { WatchSource } from "./watch-broadcast.ts";
 import type { OpenWatch } from "./watch-ranges.ts";
 
-/** Where a watch begins, and in whose name. */
+/** The start revision of a watch, and the token to open it with. */
 export interface WatchStart {
   readonly from: bigint;
   readonly token: string | undefined;
 }
 
-/** Opens a watch for one alone; it keeps its place by itself, so that it goes on there if it has to begin anew. */
+/** Opens an unshared watch. It tracks its own revision, so that it resumes there after a reconnect. */
 export function watchFrom(
   openWatch: OpenWatch,
   keys: KeyInterval,

@@ -22,23 +22,29 @@ import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 import type { WatchRanges } from "./watch-ranges.ts";
 import { WatchReceiver } from "./watch-receiver.ts";
 
-/** Responses that may wait for a client that does not read; it is sent away then and comes back where it was. */
+/**
+ * The most responses that are queued for a client that does not read. Beyond this, its stream is closed, and the client
+ * resumes from its last revision.
+ */
 const MAX_QUEUED_RESPONSES = 8192;
-/** The same for the messages of the cluster that their events are views on. */
+/** The corresponding limit on the size of the upstream messages that the queued events reference. */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
-/** The id in answers that belong to no watcher. */
+/** The watch ID in responses that belong to no watcher. */
 const NO_WATCH_ID = -1n;
 
-/** What the Watch service of a proxy works with. */
+/** The dependencies of the proxy's Watch service. */
 export interface WatchProxyDependencies {
   readonly ranges: WatchRanges;
-  /** Says whether a client may watch what it asks for: a shared watch was asked for by somebody else. */
+  /**
+   * Used to check that a client may read the keys that it watches, because a shared watch may have been opened with
+   * another client's credentials.
+   */
   readonly kv: UpstreamKv;
   readonly leader: LeaderWatch;
   readonly logger: Logger;
 }
 
-/** The Watch service over shared watches of the cluster. */
+/** Creates the proxy's Watch service, which shares upstream watches among clients. */
 export function watchProxy(dependencies: WatchProxyDependencies): Implementation<typeof Watch> {
   return {
     async watch(call) {
@@ -56,9 +62,9 @@ export function watchProxy(dependencies: WatchProxyDependencies): Implementation
 
 type Call = StreamCall<WatchRequest, WatchResponse>;
 
-/** The watchers of one client stream and the queue of what they have to say. */
+/** The watchers of one client stream, and the queue of their responses. */
 class ProxyWatchStream {
-  /** Resolves when the client is gone; rejects if it has to go. */
+  /** Resolves when the client cancels the stream. Rejects if the proxy must close it. */
   readonly ended: Promise<void>;
   readonly #dependencies: WatchProxyDependencies;
   readonly #call: Call;
@@ -66,7 +72,7 @@ class ProxyWatchStream {
   readonly #settle: PromiseWithResolvers<void>;
   readonly #queue = new Fifo<{ readonly response: WatchResponse; readonly bytes: number }>();
   #queuedBytes = 0;
-  /** Many watchers of a stream may get a part of the same message, which counts once. */
+  /** Many watchers on a stream may reference the same upstream message, which is counted only once. */
   readonly #countedBuffers = new WeakSet<ArrayBufferLike>();
   #isSending = false;
   #isClosed = false;
@@ -77,14 +83,14 @@ class ProxyWatchStream {
     this.#call = call;
     this.#settle = Promise.withResolvers<void>();
     this.ended = this.#settle.promise;
-    // Whoever waits for it may have stopped waiting.
+    // Avoid an unhandled rejection if the caller has stopped waiting.
     this.ended.catch(() => undefined);
     call.onCancelled(() => {
       this.#settle.resolve();
     });
   }
 
-  /** Takes requests until the client sends no more; its watchers go on until it leaves. */
+  /** Handles requests until the client stops sending. Its watchers keep running until the stream ends. */
   async serve(): Promise<void> {
     for await (const { requestUnion } of this.#call.requests) {
       switch (requestUnion.case) {
@@ -155,13 +161,17 @@ class ProxyWatchStream {
     return undefined;
   }
 
-  /** The cluster's own words on a read of the same keys; undefined: it is permitted. */
+  /**
+   * Checks permission by reading the same keys. Returns the cluster's error message, or undefined if the read is
+   * allowed.
+   */
   async #checkPermission({ key, rangeEnd }: WatchCreateRequest): Promise<string | undefined> {
-    // No key means all of them to a watch, and nothing to a read.
+    // An empty key means all keys for a watch, but is invalid for a read.
     const keys = key.length === 0 ? { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } : { key, rangeEnd };
     const rangeRequest = create(RangeRequestSchema, { ...keys, serializable: true, countOnly: true, limit: 1n });
     try {
-      // Not for the stream's call itself, which may ask for any number of watches.
+      // Do not use the stream call as the origin. It may create any number of watches, and each check would leave a
+      // cancellation callback on it.
       const token = this.#call.metadata("token");
       await this.#dependencies.kv.range(
         rangeRequest,

@@ -7,17 +7,17 @@ import type { KeyInterval } from "../keys/key-namespace.ts";
 import { WatchBroadcast, type WatchSource } from "./watch-broadcast.ts";
 import type { WatchReceiver } from "./watch-receiver.ts";
 
-/** A broadcast with so many stays by itself instead of joining another one (etcd's maxCoalesceReceivers). */
+/** A broadcast with at least this many receivers is not merged into another (etcd's maxCoalesceReceivers). */
 const MAX_MOVED_RECEIVERS = 5;
 
-/** What a watch of the cluster reports to. */
+/** The receiver of an upstream watch's responses. */
 export interface WatchSink {
-  /** Where to go on if the watch has to begin anew. */
+  /** The revision to resume from if the watch must be reopened. */
   readonly nextRevision: bigint;
   deliver(response: WatchResponse): void;
 }
 
-/** Begins a watch of the cluster; `token` is that of the client who asked first. */
+/** Opens an upstream watch. `token` belongs to the first client that requested it. */
 export type OpenWatch = (keys: KeyInterval, token: string | undefined, sink: WatchSink) => WatchSource;
 
 interface Subscription {
@@ -27,7 +27,7 @@ interface Subscription {
   broadcast: WatchBroadcast;
 }
 
-/** All watches of all clients, by what they watch: as few watches of the cluster as give everybody their events. */
+/** Groups the watchers of all clients by key range, and serves them with as few upstream watches as possible. */
 export class WatchRanges {
   readonly #open: OpenWatch;
   readonly #broadcasts = new LargeMap<Set<WatchBroadcast>>();
@@ -38,14 +38,14 @@ export class WatchRanges {
     this.#open = open;
   }
 
-  /** Watchers that need no watch of the cluster of their own. */
+  /** The number of watchers that do not need their own upstream watch. */
   get coalescedWatchers(): number {
     let upstreamCount = 0;
     for (const broadcasts of this.#broadcasts.values()) upstreamCount += broadcasts.size;
     return this.#subscriptions.size - upstreamCount;
   }
 
-  /** Responses that were handed out without having come from the cluster once more. */
+  /** The number of extra deliveries of shared upstream responses, beyond the first receiver of each. */
   get coalescedEvents(): number {
     return this.#sharedEvents;
   }
@@ -73,7 +73,7 @@ export class WatchRanges {
     this.#subscriptions.set(receiver, { range, keys, token, broadcast: newBroadcast });
   }
 
-  /** A watcher leaves; whoever is not here is passed over. */
+  /** Removes a watcher. An unknown watcher is ignored. */
   remove(receiver: WatchReceiver): void {
     const subscription = this.#subscriptions.get(receiver);
     if (!subscription) return;
@@ -89,7 +89,10 @@ export class WatchRanges {
     this.#coalesce(range, broadcast);
   }
 
-  /** The cluster has ended a watch. Those go on elsewhere who are not meant: they are beyond the compaction, or have another token. */
+  /**
+   * Handles the cluster's cancellation of a watch. Watchers that it does not concern move to another broadcast: those
+   * past the compacted revision or, for other causes, those with a different token.
+   */
   #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     const { compactRevision } = response;
     const unaffected = new Map<WatchReceiver, Subscription>();
@@ -101,7 +104,7 @@ export class WatchRanges {
         unaffected.set(receiver, subscription);
         broadcast.receivers.delete(receiver);
       }
-      // Nobody is in it any more when they hear of it.
+      // Unregister the watchers before they are notified.
       this.#subscriptions.delete(receiver);
     }
     this.#end(range, broadcast);
@@ -109,7 +112,7 @@ export class WatchRanges {
     broadcast.deliver(response);
   }
 
-  /** Moves the watchers of a broadcast to another one that is just as far, and ends it. */
+  /** Moves the watchers of a broadcast to another one at the same revision, and closes the emptied broadcast. */
   #coalesce(range: string, broadcast: WatchBroadcast): void {
     const { size } = broadcast.receivers;
     if (size === 0 || size >= MAX_MOVED_RECEIVERS) return;

@@ -4,7 +4,7 @@ import { Event_EventType as EventType } from "../../proto/gen/kv_pb.js";
 import type { ResponseHeader } from "../../proto/gen/rpc_pb.js";
 import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
 
-/** What one watcher of a client wants of the responses that several share. */
+/** The options that select what one watcher receives from the shared responses. */
 export interface WatchReceiverOptions {
   readonly startRevision: bigint;
   readonly progressNotify: boolean;
@@ -13,13 +13,16 @@ export interface WatchReceiverOptions {
   readonly noDelete: boolean;
 }
 
-/** What a watcher is told; its stream adds the id. */
+/** A response for one watcher. Its stream adds the watch ID. */
 export type WatchNotification = Pick<
   WatchResponse,
   "header" | "created" | "canceled" | "compactRevision" | "cancelReason" | "events"
 >;
 
-/** One watcher of a client: it takes from shared responses what is new to it and what it wants. */
+/**
+ * One watcher of a client. It filters shared responses down to the events that it has not seen and that match its
+ * options.
+ */
 export class WatchReceiver {
   readonly #options: WatchReceiverOptions;
   readonly #notify: (notification: WatchNotification) => void;
@@ -33,18 +36,18 @@ export class WatchReceiver {
     this.#notify = notify;
   }
 
-  /** The first revision that it has not seen; FROM_NOW_ON before it knows where it begins. */
+  /** The first revision that the watcher has not seen, or FROM_NOW_ON until its start revision is known. */
   get nextRevision(): bigint {
     return this.#nextRevision;
   }
 
-  /** The header of what it was told last. */
+  /** The header of the last response that the watcher was sent. */
   get lastHeader(): ResponseHeader | undefined {
     return this.#lastHeader;
   }
 
   receive(response: WatchResponse): void {
-    // It may have moved to a new watch of the cluster.
+    // Ignore a second "created" response, which arrives if the watcher has moved to a new upstream watch.
     if (response.created && !response.canceled && this.#isCreated) return;
     this.#isCreated ||= response.created;
     const newEvents = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
@@ -70,7 +73,7 @@ export class WatchReceiver {
   }
 }
 
-/** Whether a response says no more than how far the watch has come. */
+/** Checks whether a response is only a progress notification. */
 export function isProgress({ events, created, canceled, compactRevision }: WatchResponse): boolean {
   return events.length === 0 && !created && !canceled && compactRevision === 0n;
 }
