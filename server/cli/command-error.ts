@@ -4,7 +4,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import { SnapshotError } from "../snapshot/snapshot-error.ts";
 import { WalError } from "../wal/wal-error.ts";
 
-/** A command that cannot be carried out: one line for a person, and etcd's exit code. */
+/** An expected failure of a command, with a one-line message for the user and etcd's exit code. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
   readonly exitCode: number;
@@ -15,13 +15,13 @@ export class CommandError extends Error {
   }
 }
 
-/** etcd's exit codes of its tools. */
+/** The exit codes of etcd's tools. */
 export const ExitCode = { error: 1, unsupportedOutput: 4, badArguments: 128 } as const;
 
-/** Outcomes whose message says all that a person needs. */
+/** The error classes whose message is enough for the user, without a stack trace. */
 const USER_FACING_ERRORS = [RestoreError, SnapshotError, WalError, DataFolderError];
 
-/** The one line and the exit code for an outcome; undefined for a bug. */
+/** Returns the one-line message and the exit code for an expected error. Returns undefined for a bug. */
 export function explainError(error: unknown): { readonly line: string; readonly exitCode: number } | undefined {
   if (error instanceof CommandError) return { line: error.message, exitCode: error.exitCode };
   if (error instanceof DiskError) return { line: diskErrorMessage(error), exitCode: ExitCode.error };
@@ -29,7 +29,7 @@ export function explainError(error: unknown): { readonly line: string; readonly 
   return isUserFacing ? { line: error.message, exitCode: ExitCode.error } : undefined;
 }
 
-/** "open FILE: no such file or directory", as Go programs say it. */
+/** Formats a disk error as Go programs do, for example "open FILE: no such file or directory". */
 function diskErrorMessage({ operation, path, cause, message }: DiskError): string {
   const description = cause instanceof Error ? /^E[A-Z]+: (.+?), /.exec(cause.message)?.[1] : undefined;
   return description === undefined ? message : `${operation} ${path}: ${description}`;

@@ -4,14 +4,14 @@ import { validateUtf8Arguments } from "./io/raw-arguments.ts";
 import { outputFailure } from "./io/standard-output.ts";
 
 /**
- * How our tools meet the command line: errors are one line "Error: …" on standard error with etcd's exit codes, help
- * goes to standard output, and a bug shows its stack.
+ * Creates the root command of a tool. All tools follow the same conventions. An error is one "Error: …" line on
+ * standard error, with etcd's exit code. Help goes to standard output. A bug prints its stack trace.
  */
 export function toolCommand(name: string): Command {
   return applyConventions(new Command(name));
 }
 
-/** A command below another one, with the same manners. */
+/** Adds a subcommand that follows the same conventions as `toolCommand`. */
 export function subcommand(parent: Command, name: string): Command {
   return applyConventions(parent.command(name));
 }
@@ -25,16 +25,16 @@ function applyConventions(command: Command): Command {
     .configureOutput({ writeErr: () => {}, outputError: () => {} });
 }
 
-/** Throws unless these arguments, and the variables with this prefix, are text. */
+/** Throws unless these arguments, and the environment variables with this prefix, are valid UTF-8. */
 export function requireUtf8(args: readonly string[], variablePrefix: string): void {
   const problem = validateUtf8Arguments(args, variablePrefix);
   if (problem !== undefined) throw new CommandError(problem, ExitCode.badArguments);
 }
 
-/** Runs a tool to its end and sets the exit code. */
+/** Runs a tool to completion and sets the exit code. */
 export async function runTool(program: Command, args: readonly string[]): Promise<void> {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    // Whoever reads us has seen enough.
+    // The reader has closed the pipe because it needs no more output.
     if (error.code === "EPIPE") process.exit(0);
     process.stderr.write(`Error: ${outputFailure(error).message}\n`);
     process.exit(ExitCode.error);
@@ -50,7 +50,7 @@ export async function runTool(program: Command, args: readonly string[]): Promis
   }
 }
 
-/** The one argument that a command takes; anything else ends with etcd's code for bad arguments. */
+/** Returns a command's single argument. Otherwise throws an error with etcd's exit code for bad arguments. */
 export function onlyArgument(args: readonly string[], command: string): string {
   const [argument] = args;
   if (argument === undefined || args.length > 1) {
@@ -59,7 +59,7 @@ export function onlyArgument(args: readonly string[], command: string): string {
   return argument;
 }
 
-/** A counter as Go reads it for a flag. */
+/** Parses a flag's value as an unsigned integer, with Go's error messages. */
 export function parseCount(text: string, flag: string): number {
   const fail = (reason: string): never => {
     const value = JSON.stringify(text);
@@ -72,7 +72,9 @@ export function parseCount(text: string, flag: string): number {
   return Number.isSafeInteger(value) ? value : fail("value out of range");
 }
 
-/** Go's flags allow `--flag=true`, which commander does not know. */
+/**
+ * Rewrites `--flag=true` to `--flag`, and drops `--flag=false`. Go's flags accept this syntax, but commander does not.
+ */
 export function normalizeBooleanFlags(args: readonly string[], switches: readonly string[]): readonly string[] {
   return args.flatMap((arg) => {
     const [, name = "", value = ""] = /^--([^=]+)=(true|false|1|0|t|f)$/i.exec(arg) ?? [];
@@ -84,7 +86,7 @@ export function normalizeBooleanFlags(args: readonly string[], switches: readonl
 function showUsageError(program: Command, error: CommanderError): void {
   if (error.exitCode === 0) return;
   if (error.code === "commander.help") {
-    // A command without its subcommand: show what there is.
+    // The subcommand is missing, so list the available ones.
     process.stdout.write(helpForArguments(program));
     return;
   }

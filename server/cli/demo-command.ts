@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { CommandError } from "./command-error.ts";
 import { isRunFromSource, commandForUser } from "./own-command.ts";
 
-/** `kvorum demo`: replaces this process with the demo, which is a program of its own (tools/demo.ts). */
+/** Implements `kvorum demo`. It replaces this process with the demo, which is a separate program (tools/demo.ts). */
 export function startDemo(args: readonly string[]): void {
   const demo = fileURLToPath(new URL(isRunFromSource ? "../../tools/demo.ts" : "../tools/demo.js", import.meta.url));
   if (!existsSync(demo))

@@ -4,7 +4,10 @@ import { rawArguments, validateUtf8Arguments } from "./io/raw-arguments.ts";
 
 void main(process.argv.slice(2));
 
-/** The executable `etcd`: only what the command needs is loaded, for a gateway is small and a member is not. */
+/**
+ * Runs the `etcd` executable. It loads only the modules that the command needs, because a gateway needs far fewer than
+ * a member.
+ */
 async function main(args: readonly string[]): Promise<void> {
   const [command, ...rest] = args;
   const problem = validateUtf8Arguments(rawArguments(args), "ETCD_");

@@ -11,7 +11,7 @@ import { CommandError } from "./command-error.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
 import { serve } from "../main/serve.ts";
 
-/** The `etcd` command: etcd's flags, etcd's exit codes. */
+/** Runs the `etcd` command, with etcd's flags and exit codes. */
 export async function etcdMain(args: readonly string[]): Promise<void> {
   const loaded = loadConfig({ args, env: process.env, readFile: (path) => decodeYaml(readFileSync(path)) });
   switch (loaded.kind) {
@@ -19,7 +19,7 @@ export async function etcdMain(args: readonly string[]): Promise<void> {
       process.stdout.write(helpText());
       return;
     case "version":
-      // etcd's four lines; tools read the first.
+      // These are the four lines that etcd prints. Tools parse the first one.
       process.stdout.write(
         `etcd Version: ${loaded.version}\nGit SHA: kvorum-${KVORUM_VERSION}\nGo Version: none (Node.js ${process.version})\n` +
           `Go OS/Arch: ${process.platform}/${process.arch === "x64" ? "amd64" : process.arch}\n`,
@@ -38,7 +38,7 @@ export async function etcdMain(args: readonly string[]): Promise<void> {
   }
 }
 
-/** The log; undefined if it cannot be written, which has been said. */
+/** Creates the logger. If the log cannot be written, reports the error and returns undefined. */
 function tryCreateLogger(config: Config): Logger | undefined {
   try {
     return createMemberLogger(config);
@@ -49,7 +49,7 @@ function tryCreateLogger(config: Config): Logger | undefined {
   }
 }
 
-/** A usage error is told to a person, a configuration that cannot be right to the log. */
+/** Prints a usage error as plain text, or logs an invalid configuration as JSON. Then sets the exit code. */
 function reportStartupError(message: string, exitCode: number): void {
   if (exitCode === 2) process.stderr.write(`${message}\n${USAGE}`);
   else jsonLogger(standardStream("stderr"), "info").error("failed to verify flags", { error: message });

@@ -4,7 +4,10 @@ import { exitWithParent } from "./dev/exit-with-parent.ts";
 
 void main();
 
-/** The executable `kvorum`. `kvorum etcd` and `kvorum etcdutl` run those executables' own entry points, with the remaining arguments. */
+/**
+ * Runs the `kvorum` executable. `kvorum etcd` and `kvorum etcdutl` run those executables' own entry points, with the
+ * remaining arguments.
+ */
 async function main(): Promise<void> {
   const command = process.argv[2];
   if (command === "etcd" || command === "etcdutl") {

@@ -13,7 +13,7 @@ import { addMemberCommand } from "./member.ts";
 import { dumpLog, type DumpFormat } from "./wal/dump-log.ts";
 import { rawArguments } from "./io/raw-arguments.ts";
 
-/** The subcommands of `kvorum`, apart from `etcd` and `etcdutl`, which `kvorum-main.ts` starts. */
+/** Runs the subcommands of `kvorum`, except `etcd` and `etcdutl`, which `kvorum-main.ts` starts. */
 export async function kvorumMain(args: readonly string[]): Promise<void> {
   const program = toolCommand("kvorum")
     .description(
@@ -43,7 +43,9 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
   await runTool(program, withSwitchValues(raw));
 }
 
-/** Lists a command in the help. Its action runs only if a flag stands before the command. */
+/**
+ * Lists a command that `kvorum-main.ts` starts in the help. The action here runs only if a flag precedes the command.
+ */
 function addDelegatedCommand(program: Command, name: string, description: string): void {
   subcommand(program, name)
     .description(description)

@@ -8,7 +8,7 @@ import type { NetworkUrl } from "../config/values/server-url.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { CommandError } from "./command-error.ts";
 
-/** What the operator knows of a member, and where the member is to listen. */
+/** The settings that the operator passes to a member's pod: its identity, data directory, ports and TLS mode. */
 export interface PodSettings {
   readonly clusterUid: string;
   readonly podName: string;
@@ -16,34 +16,37 @@ export interface PodSettings {
   readonly dataDir: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** 0: none. */
+  /** 0 disables the metrics port. */
   readonly metricsPort: number;
-  /** An IP address; undefined: all addresses of the machine. */
+  /** The IP address to listen on. Undefined means all addresses of the machine. */
   readonly listenHost: string | undefined;
   readonly tls: TlsMode;
-  /** With `ca.crt`, `tls.crt` and `tls.key`; unused without TLS. */
+  /** The directory with `ca.crt`, `tls.crt` and `tls.key`. It is unused without TLS. */
   readonly tlsFolder: string;
 }
 
 /**
- * How a member takes clients and peers: without TLS, with and without on one port, or only with it. With TLS they have to show
- * a certificate of the authority in the folder.
+ * The modes in which a member accepts clients and peers: plaintext only, plaintext and TLS on one port, or TLS only.
+ * Over TLS, they must present a certificate that is signed by the CA in the TLS directory.
  */
 export const TLS_MODES = ["off", "optional", "required"] as const;
 
-/** One of them. */
+/** One of `TLS_MODES`. */
 export type TlsMode = (typeof TLS_MODES)[number];
 
 const SCHEMES = { off: ["http"], optional: ["http", "https"], required: ["https"] } as const;
 
-/** How members in each mode call their peers, whose URLs stay as they are when a cluster goes from one to the next. */
+/** How members connect to their peers in each mode. The peer URLs stay the same when a cluster changes its mode. */
 export const PEER_SECURITY = {
   off: "by-url-scheme",
   optional: "where-possible",
   required: "always",
 } as const satisfies Record<TlsMode, PeerSecurity>;
 
-/** Flags of etcd that follow from the pod or from the permit, or that would undo what a permit is for. */
+/**
+ * The etcd flags that users cannot set, because they are derived from the pod or its permit, or would defeat the
+ * permit's purpose.
+ */
 const RESERVED_FLAGS: ReadonlySet<string> = new Set([
   "name",
   "data-dir",
@@ -62,32 +65,35 @@ const RESERVED_FLAGS: ReadonlySet<string> = new Set([
   "version",
 ]);
 
-/** The operator names every later release: a newer image alone must not raise the data of a cluster. */
+/**
+ * The operator sets the flag explicitly for every later release, because a newer image alone must not upgrade a
+ * cluster's data.
+ */
 const DEFAULT_COMPATIBILITY_FLAG = "--compatibility=3.6";
 
 const OLD_SKIP_SAN_FLAG = /^--?experimental-peer-skip-client-san-verification(?:=|$)/;
 
-/** Where the peers of a member reach it. */
+/** Returns the URL at which peers reach the member. */
 export function podPeerUrl({ podName, peerHostSuffix, peerPort }: PodSettings): string {
   return `http://${podName}.${peerHostSuffix}:${String(peerPort)}`;
 }
 
-/** Where a member tells its health and nothing else. etcd has no such URL, so it is no part of the configuration. */
+/** Returns the URL that serves only the health endpoints. etcd has no such URL, so it is not part of `Config`. */
 export function podHealthUrl({ listenHost }: PodSettings, port: number): NetworkUrl {
   const host = listenHost ?? wildcardAddress();
   return { scheme: "http", host, port, text: `http://${formatUrlHost(host)}:${String(port)}` };
 }
 
 /**
- * The configuration of a member in its place, with etcd's flags as the user gave them. Neither the environment nor a file
- * is read: all that a pod is run with is to be seen in its command.
+ * Builds a member's configuration from its pod's settings and the user's etcd flags. It reads neither the environment
+ * nor a file, so that the pod's command shows the complete configuration.
  */
 export function memberConfig(
   pod: PodSettings,
   etcdFlags: readonly string[],
 ): { readonly config: Config; readonly warnings: readonly ConfigWarning[] } {
   rejectReservedFlags(etcdFlags);
-  // With TLS the pod sets this flag under its new name, and 3.6 refuses both names together.
+  // With TLS the pod sets this flag under its new name, and compatibility mode 3.6 rejects both names together.
   const userFlags = etcdFlags.filter((flag) => pod.tls === "off" || !OLD_SKIP_SAN_FLAG.test(flag));
   const loaded = loadConfig({
     args: [DEFAULT_COMPATIBILITY_FLAG, ...userFlags, ...derivedFlags(pod)],
@@ -107,7 +113,7 @@ export function memberConfig(
 
 function rejectReservedFlags(etcdFlags: readonly string[]): void {
   const parsed = parseArguments(etcdFlags);
-  // What cannot be read is refused again, and explained, by the configuration.
+  // `loadConfig` rejects flags that cannot be parsed, and explains why.
   if (parsed.kind !== "parsed") return;
   for (const name of parsed.rawSettings.keys()) {
     if (!RESERVED_FLAGS.has(name) && !name.startsWith("discovery")) continue;
@@ -127,12 +133,12 @@ function derivedFlags(pod: PodSettings): readonly string[] {
     `--data-dir=${dataDir}`,
     `--listen-peer-urls=${listenUrls(pod, `${listenHost}:${String(peerPort)}`)}`,
     `--listen-client-urls=${listenUrls(pod, `${listenHost}:${String(clientPort)}`)}`,
-    // Who has no certificate can use the first one.
+    // Advertise the first scheme, which clients without a certificate can use unless TLS is required.
     `--advertise-client-urls=${SCHEMES[pod.tls][0]}://${podName}.${pod.peerHostSuffix}:${String(clientPort)}`,
     ...tlsFlags(pod),
     ...(metricsPort === 0 ? [] : [`--listen-metrics-urls=http://${listenHost}:${String(metricsPort)}`]),
     `--initial-advertise-peer-urls=${peerUrl}`,
-    // The permit says more; this much is true of any.
+    // The permit supplies the full member list, which always includes this member.
     `--initial-cluster=${podName}=${peerUrl}`,
     `--initial-cluster-token=${clusterUid}`,
   ];
@@ -150,7 +156,8 @@ function tlsFlags({ tls, tlsFolder }: PodSettings): readonly string[] {
     `--${flagPrefix}trusted-ca-file=${join(tlsFolder, "ca.crt")}`,
     `--${flagPrefix}client-cert-auth`,
   ]);
-  // Which names a pod's address has is up to the cluster's DNS, which may not know it yet, and to what stands between.
+  // The names of a pod's address depend on the cluster's DNS, which may not have the address yet, and on anything
+  // between the peers.
   return [...files, "--peer-skip-client-san-verification"];
 }
 
@@ -158,7 +165,10 @@ function formatUrlHost(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
-/** Both families on one socket where the machine has IPv6 at all. */
+/**
+ * Returns the address for listening on all interfaces. If the machine has IPv6, one socket serves both address
+ * families.
+ */
 function wildcardAddress(): string {
   const addresses = Object.values(networkInterfaces()).flat();
   return addresses.some((address) => address?.family === "IPv6") ? "::" : "0.0.0.0";

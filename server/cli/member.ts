@@ -51,7 +51,10 @@ interface MemberFlags {
   readonly tlsFolder: string;
 }
 
-/** What is supervised: a pod that may take permits, its configuration and the operator's key. */
+/**
+ * The inputs for running a member under the operator: the pod that may receive permits, its configuration and the
+ * operator's key.
+ */
 interface SupervisedMember {
   readonly recipient: PermitRecipient;
   readonly config: Config;
@@ -60,7 +63,10 @@ interface SupervisedMember {
   readonly healthUrl: ServerUrl | undefined;
 }
 
-/** `kvorum member`: one member of a cluster that the operator runs. `onStep` is for tests that end the process there. */
+/**
+ * Adds `kvorum member`, which runs one member of a cluster that the operator manages. Tests use `onStep` to kill the
+ * process at a given step.
+ */
 export function addMemberCommand(program: Command, onStep: (step: MemberStep) => void = () => undefined): void {
   subcommand(program, "member")
     .description("run one member of a cluster that the operator manages")
@@ -112,7 +118,10 @@ member's state, and POST /kvorum/v1/permit accepts a permit.
     });
 }
 
-/** Binds the ports, answers on them, and begins; resolves when the member serves or waits. */
+/**
+ * Binds the ports, serves requests on them and starts the member. Resolves once the member is serving or is waiting for
+ * a permit.
+ */
 async function superviseMember(
   { recipient, config, key, peerSecurity, healthUrl }: SupervisedMember,
   logger: Logger,
@@ -141,7 +150,7 @@ async function superviseMember(
     await peerServer.listen();
     await clientPort.listen(clientServer);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
-    // Nobody is answered before the volume has been looked at: the operator acts on what it is told.
+    // Serve no request before the volume has been inspected, because the operator acts on the responses.
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });
     const ports = { clientPort, clientHttp, peerServer, peerTls };
@@ -177,7 +186,7 @@ async function superviseMember(
       await run.stop();
       peerServer.stop();
       await tracer?.close();
-      // A pod that was told to stop and did has not failed.
+      // A pod that stops on request has not failed.
       process.exit(0);
     });
     await run.begin();

@@ -6,14 +6,14 @@ import { shellQuote } from "./io/shell-quote.ts";
 /** Whether this code runs from its sources. The build puts it into dist/lib/server. */
 export const isRunFromSource = import.meta.url.endsWith(".ts");
 
-/** The program and arguments that start this `kvorum` again. */
+/** Returns the program and arguments that start another instance of this `kvorum`. */
 export function ownCommand(): readonly [program: string, ...args: string[]] {
   return isRunFromSource
     ? [process.execPath, fileURLToPath(new URL("./kvorum-main.ts", import.meta.url))]
     : [fileURLToPath(new URL("../../bin/kvorum", import.meta.url))];
 }
 
-/** What a user types, in another terminal, to start this `kvorum`. */
+/** Returns the command that a user types in another terminal to start this `kvorum`. */
 export function commandForUser(): string {
   const command = ownCommand();
   // npx and npm scripts put node_modules/.bin on the PATH of their own processes only.

@@ -1,6 +1,9 @@
 import { parseProxyArguments, type FlagValues, type ProxyCommand } from "./proxy/proxy-arguments.ts";
 
-/** An outcome that a command says in one line before it ends with exit code 1; etcd tells some of them to standard output. */
+/**
+ * An error that the command prints as one line before it exits with code 1. As in etcd, some of these go to standard
+ * output.
+ */
 export class ProxyStartupError extends Error {
   override readonly name = "ProxyRefusal";
   readonly stream: "stdout" | "stderr";
@@ -11,7 +14,7 @@ export class ProxyStartupError extends Error {
   }
 }
 
-/** Reads the command line and runs the command, with etcd's words and exit codes for what cannot be done. */
+/** Parses the command line and runs the command. It reports errors with etcd's messages and exit codes. */
 export async function proxyMain(
   command: ProxyCommand,
   args: readonly string[],
@@ -32,7 +35,7 @@ export async function proxyMain(
       } catch (error) {
         if (!(error instanceof ProxyStartupError)) throw error;
         process[error.stream].write(`${error.message}\n`);
-        // A port may be open already.
+        // Exit explicitly, because a port may already be open.
         process.exit(1);
       }
   }

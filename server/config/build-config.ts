@@ -175,8 +175,8 @@ function buildTlsConfig(settings: Settings, flagPrefix: "" | "peer-"): TlsConfig
 }
 
 /**
- * The URLs to tell others. Whoever listens on every address but advertises the default, localhost, could not be reached
- * from elsewhere: the machine's default address then stands in for it, with the port that is listened on.
+ * Returns the URLs to advertise. A member that listens on 0.0.0.0 but advertises the default, localhost, would be
+ * unreachable from other machines. In that case this returns the machine's default address with the listen port.
  */
 function advertisedUrls(
   settings: Settings,
@@ -195,7 +195,10 @@ function advertisedUrls(
   return parsed.ok ? parsed.value : urls;
 }
 
-/** With only --name given, the cluster is this one member under that name. */
+/**
+ * Returns the value of --initial-cluster. If it has its default but --name does not, the cluster consists of this
+ * member alone, under that name.
+ */
 function initialClusterText(settings: Settings, peerUrls: readonly ServerUrl[]): string {
   const text = settings.get("initial-cluster");
   const name = settings.get("name");

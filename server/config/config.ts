@@ -8,42 +8,42 @@ import type { LogFormat, LogLevel, LogRotation } from "./features/log-settings.t
 import type { ServerUrl } from "./values/server-url.ts";
 import type { TlsVersion } from "./values/tls-version.ts";
 
-/** TLS on one side of the server: towards the clients, or towards the other members. */
+/** The TLS settings for either client or peer connections. */
 export interface TlsConfig {
-  /** What the server shows; always together with `keyFile`. */
+  /** The certificate that the server presents. It is always set together with `keyFile`. */
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
-  /** What it shows when it is the caller; where absent, the same as above. */
+  /** The certificate that the server presents when it acts as a client. Defaults to `certFile`. */
   readonly clientCertFile: string | undefined;
   readonly clientKeyFile: string | undefined;
   readonly trustedCaFile: string | undefined;
-  /** Whether whoever connects has to show a certificate. */
+  /** Whether clients must present a certificate. */
   readonly clientCertAuth: boolean;
-  /** Whether to make a certificate on the spot; never together with `certFile`. */
+  /** Whether to generate a self-signed certificate. It is false if `certFile` is set. */
   readonly autoTls: boolean;
-  /** Certificates that are not accepted although the authority vouches for them. */
+  /** The revocation list. Certificates on it are rejected even if the CA signed them. */
   readonly crlFile: string | undefined;
-  /** The only common names that the other side's certificate may have; empty: any. */
+  /** The common names that the other side's certificate may have. An empty list allows any name. */
   readonly allowedCommonNames: readonly string[];
-  /** Hosts, one of which the other side's certificate has to name; empty: any. */
+  /** The other side's certificate must be valid for one of these hosts. An empty list allows any host. */
   readonly allowedHostnames: readonly string[];
-  /** Whether the names in a caller's certificate have to fit the address it calls from. */
+  /** Whether a caller's certificate must be valid for the address that it connects from. */
   readonly checksCallerAddress: boolean;
   readonly minVersion: TlsVersion | undefined;
   readonly maxVersion: TlsVersion | undefined;
-  /** OpenSSL's names of the cipher suites to offer; empty: those that Go offers by default. */
+  /** The OpenSSL names of the cipher suites to offer. An empty list selects Go's default suites. */
   readonly ciphers: readonly string[];
 }
 
-/** Everything a member is told at its start: checked, complete and frozen. */
+/** A member's startup configuration. It is validated, complete and frozen. */
 export interface Config {
   readonly name: string;
   readonly dataDir: string;
   readonly walDir: string | undefined;
-  /** Never wait for the disk: a power cut loses what was acknowledged. */
+  /** Whether to skip fsync. A power failure can then lose acknowledged writes. */
   readonly unsafeNoFsync: boolean;
   readonly compatibility: Compatibility;
-  /** 0: never defragment at the start. */
+  /** 0 disables defragmentation at startup. */
   readonly bootstrapDefragThresholdMegabytes: number;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
@@ -53,19 +53,22 @@ export interface Config {
 
   readonly listenPeerUrls: readonly ServerUrl[];
   readonly listenClientUrls: readonly ServerUrl[];
-  /** Where absent, `listenClientUrls` serve HTTP too. */
+  /** If this is empty, `listenClientUrls` also serve HTTP. */
   readonly listenClientHttpUrls: readonly ServerUrl[];
   readonly listenMetricsUrls: readonly ServerUrl[];
   readonly advertiseClientUrls: readonly ServerUrl[];
   readonly initialAdvertisePeerUrls: readonly ServerUrl[];
 
   readonly initialCluster: readonly InitialMember[];
-  /** Whom to ask who the members of `initialCluster` are: until then it is this member alone. */
+  /**
+   * How to discover the initial members. If this is set, `initialCluster` contains only this member until discovery
+   * finishes.
+   */
   readonly discovery: Discovery | undefined;
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
   readonly strictReconfigCheck: boolean;
-  /** Make a cluster of one out of what the data dir holds. */
+  /** Whether to create a one-member cluster from the data in the data directory. */
   readonly forceNewCluster: boolean;
   readonly maxLearners: number;
 
@@ -73,9 +76,9 @@ export interface Config {
   readonly peerTls: TlsConfig;
   readonly selfSignedCertValidityYears: number;
 
-  /** As given: 0 stands for the default of 2 GiB, a negative number for no limit. */
+  /** The unmodified flag value. 0 means the default of 2 GiB, and a negative number means no limit. */
   readonly quotaBackendBytes: number;
-  /** For these three, 0 selects the default. */
+  /** For this field and the next two, 0 selects the default. */
   readonly valueCacheBytes: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
@@ -86,9 +89,9 @@ export interface Config {
   readonly grpcKeepaliveIntervalMs: number;
   readonly grpcKeepaliveTimeoutMs: number;
   readonly enableGrpcGateway: boolean;
-  /** Origins that browsers may call from; empty, or with `*`: any. */
+  /** The origins from which browsers may send requests. A list that is empty or contains `*` allows any origin. */
   readonly cors: readonly string[];
-  /** Host names that HTTP clients without TLS may ask for; empty, or with `*`: any. */
+  /** The host names that HTTP requests without TLS may use. A list that is empty or contains `*` allows any name. */
   readonly hostWhitelist: readonly string[];
 
   readonly autoCompaction: AutoCompaction;
@@ -109,18 +112,18 @@ export interface Config {
   readonly logFormat: LogFormat;
   /** `stderr`, `stdout` or the path of a file. */
   readonly logOutputs: readonly string[];
-  /** How the one file among the outputs is rotated. */
+  /** The rotation settings for the single file in `logOutputs`. Undefined if rotation is disabled. */
   readonly logRotation: LogRotation | undefined;
   readonly warningApplyDurationMs: number;
   readonly warningUnaryRequestDurationMs: number;
   readonly tracing: TracingConfig | undefined;
 }
 
-/** Where spans go, and how many. */
+/** The settings for distributed tracing. */
 export interface TracingConfig {
   readonly address: string;
   readonly serviceName: string;
   readonly instanceId: string;
-  /** From 0 to 1. */
+  /** The fraction of calls to trace, from 0 to 1. */
   readonly sampledShare: number;
 }

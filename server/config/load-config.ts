@@ -16,18 +16,18 @@ import { resolveSettings } from "./settings.ts";
 import { settingWarnings } from "./validation/setting-warnings.ts";
 import { validateSettings } from "./validation/validate-settings.ts";
 
-/** What a start is told from outside. */
+/** The external inputs from which the configuration is loaded. */
 export interface ConfigSources {
-  /** Without the name of the program. */
+  /** The command-line arguments, without the program name. */
   readonly args: readonly string[];
   readonly env: Environment;
-  /** The text of a file; throws where it cannot be read. */
+  /** Returns the text of a file. Throws if the file cannot be read. */
   readonly readFile: (path: string) => string;
   /** The address of the machine's default route, if it has one. */
   readonly defaultHost?: string;
 }
 
-/** What to do: run with this configuration, show something, or end. */
+/** The result of loading: run with a configuration, print the help or the version, or exit with an error. */
 export type LoadedConfig =
   | { readonly kind: "run"; readonly config: Config; readonly warnings: readonly ConfigWarning[] }
   | { readonly kind: "help" }
@@ -35,9 +35,9 @@ export type LoadedConfig =
   | ConfigRefusal;
 
 /**
- * Reads the command line, then either the configuration file or the environment, and checks the whole. Whether the
- * member may found or join the cluster it names is another question, asked only of an empty data folder:
- * `verifyBootstrap`.
+ * Reads the command line, then either the configuration file or the environment, and validates the result. It does not
+ * check whether the member can bootstrap or join the configured cluster. `verifyBootstrap` checks that, and only if the
+ * data directory is empty.
  */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const parsed = parseArguments(sources.args);
@@ -50,7 +50,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   if (file?.kind === "refused") return file;
   const source = file ? readConfigFile(file.path, file.text) : addEnvironment(parsed.rawSettings, sources.env);
   if (source.kind !== "parsed") return source;
-  // A file replaces all other flags. This one stands for the choice of a binary, and ignoring it would raise the data.
+  // A file replaces all flags except --compatibility. That flag is the equivalent of choosing an etcd binary, and
+  // ignoring it would upgrade the data.
   const rawSettings = release ? new Map([...source.rawSettings, ["compatibility", release]]) : source.rawSettings;
   const supported = filterFlagsForRelease(rawSettings, parsed.rawSettings);
   if (supported.kind !== "parsed") return supported;

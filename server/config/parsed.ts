@@ -1,12 +1,12 @@
-/** A value read from text, or why the text is none, in the words that etcd uses. */
+/** A parsed value, or the reason why the text is invalid, in etcd's wording. */
 export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
-/** The text is this value. */
+/** Returns a successful parse result. */
 export function accepted<T>(value: T): Parsed<T> {
   return { ok: true, value };
 }
 
-/** The text is no value. */
+/** Returns a failed parse result. */
 export function rejected(reason: string): { readonly ok: false; readonly reason: string } {
   return { ok: false, reason };
 }

@@ -1,6 +1,7 @@
 /**
- * Why the server does not start. Exit code 2 is a command line that cannot be read: the message goes to stderr with the
- * usage below it. Exit code 1 is a setting that cannot be: it is logged as `failed to verify flags` with this error.
+ * The reason why the server refuses to start. Exit code 2 means a command-line syntax error, and the message is written
+ * to stderr, followed by the usage. Exit code 1 means an invalid setting, and the message is logged as the error of
+ * `failed to verify flags`.
  */
 export interface ConfigRefusal {
   readonly kind: "refused";
@@ -8,23 +9,23 @@ export interface ConfigRefusal {
   readonly message: string;
 }
 
-/** A line to log as a warning once the logger is there. */
+/** A warning to log once the logger has been created. */
 export interface ConfigWarning {
   readonly message: string;
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** The command line cannot be read. */
+/** Creates a refusal for a command line that cannot be parsed. */
 export function usageError(message: string): ConfigRefusal {
   return { kind: "refused", exitCode: 2, message };
 }
 
-/** The settings cannot be. */
+/** Creates a refusal for invalid settings. */
 export function refusal(message: string): ConfigRefusal {
   return { kind: "refused", exitCode: 1, message };
 }
 
-/** A warning. */
+/** Creates a warning with optional log fields. */
 export function warning(message: string, fields: Readonly<Record<string, string>> = {}): ConfigWarning {
   return { message, fields };
 }

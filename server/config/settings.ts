@@ -11,13 +11,16 @@ import { refusal, warning } from "./refusal.ts";
 import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
 import type { RawSettings } from "./sources/raw-settings.ts";
 
-/** The value that the option of this name has, by the kind that its row states. */
+/** The type of an option's value, derived from the kind in its definition. */
 export type SettingValue<Name extends OptionName> = ValueOfKind[Extract<
   (typeof OPTIONS)[number],
   { readonly name: Name }
 >["kind"]];
 
-/** All options with their values: what was given, under whichever name, over the defaults. */
+/**
+ * The values of all options. Each is the value that the user set, under the current name or an alias, or else the
+ * default.
+ */
 export class Settings {
   readonly #texts: ReadonlyMap<OptionName, string>;
   readonly #writtenAs: ReadonlyMap<OptionName, string>;
@@ -31,40 +34,43 @@ export class Settings {
     return compatibilityNamed(this.get("compatibility"));
   }
 
-  /** The option's value. */
+  /** Returns the option's parsed value. */
   get<Name extends OptionName>(name: Name): SettingValue<Name> {
     const parsed = parseOptionValue(getOption(name), this.rawValue(name));
     return must(parsed.ok ? parsed.value : undefined, `--${name} was checked when it was given`) as SettingValue<Name>;
   }
 
-  /** The value that the option has when nobody sets it. */
+  /** Returns the option's parsed default. */
   getDefault<Name extends OptionName>(name: Name): SettingValue<Name> {
     const parsed = parseOptionValue(getOption(name), getOption(name).default);
     return must(parsed.ok ? parsed.value : undefined, `the default of --${name} is a value`) as SettingValue<Name>;
   }
 
-  /** The text that the value was read from. */
+  /** Returns the option's unparsed value. */
   rawValue(name: OptionName): string {
     return this.#texts.get(name) ?? getOption(name).default;
   }
 
-  /** Whether somebody set the option, be it to its default. */
+  /** Checks whether the user set the option, even if to its default. */
   isSet(name: OptionName): boolean {
     return this.#texts.has(name);
   }
 
-  /** The name under which the option was set. */
+  /** Returns the name under which the user set the option, which may be an alias. */
   writtenAs(name: OptionName): string {
     return this.#writtenAs.get(name) ?? name;
   }
 }
 
-/** The settings that were given, or why two of them contradict each other. */
+/** The resolved settings, or the reason why two of them conflict. */
 export type ResolvedSettings =
   | { readonly kind: "settings"; readonly settings: Settings; readonly warnings: readonly ConfigWarning[] }
   | ConfigRefusal;
 
-/** Brings old names under their present ones. If both are given, 3.6 refuses them and in 3.7 the present one wins. */
+/**
+ * Maps aliases to their current names. If both names of a flag are set, compatibility mode 3.6 refuses to start, and
+ * 3.7 uses the current name.
+ */
 export function resolveSettings(rawSettings: RawSettings): ResolvedSettings {
   const texts = new Map<OptionName, string>();
   const writtenAs = new Map<OptionName, string>();
@@ -100,7 +106,7 @@ function isReplacementSet(alias: KnownAlias, rawSettings: RawSettings): boolean 
   return (rawSettings.get("feature-gates") ?? "").split(",").some((part) => part.split("=")[0]?.trim() === alias.gate);
 }
 
-/** etcd 3.6's refusal of an old name beside its new one. */
+/** Returns etcd 3.6's error if an alias is set together with its replacement. */
 function checkAliasConflict(alias: KnownAlias, text: string, rawSettings: RawSettings): ConfigRefusal | undefined {
   if ("flag" in alias)
     return rawSettings.has(alias.flag) ? refusal(flagConflictMessage(alias.name, alias.flag)) : undefined;

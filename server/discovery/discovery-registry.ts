@@ -1,27 +1,27 @@
 import { posix } from "node:path";
 
-/** Where etcd's v3 discovery keeps clusters that are about to be founded. */
+/** The key prefix under which etcd's v3 discovery registers clusters that are being bootstrapped. */
 const PREFIX = "/_etcd/registry";
 
 /** The keys of one cluster in the registry. */
 export interface RegistryKeys {
-  /** Its value is the number of members that are waited for. */
+  /** The key that holds the expected number of members. */
   readonly size: string;
-  /** What the keys of all members begin with. */
+  /** The common prefix of all member keys. */
   readonly members: string;
-  /** This member's own. */
+  /** This member's key. */
   readonly self: string;
 }
 
-/** A member as it wrote itself into the registry. */
+/** A member's entry in the registry. */
 export interface RegisteredMember {
   readonly key: string;
-  /** In the form of `--initial-cluster`. */
+  /** The member's name and peer URLs, in the format of `--initial-cluster`. */
   readonly peers: string;
   readonly createRevision: bigint;
 }
 
-/** The keys of the cluster with a token, for the member with an id. */
+/** Returns the registry keys for a discovery token and a member ID. */
 export function registryKeys(token: string, memberId: bigint): RegistryKeys {
   const cluster = posix.join(PREFIX, token);
   const members = posix.join(cluster, "members");
@@ -32,25 +32,31 @@ export function registryKeys(token: string, memberId: bigint): RegistryKeys {
   };
 }
 
-/** The number of members that are waited for; undefined: the text is none. */
+/** Parses the expected number of members. Returns undefined if the text is not a positive integer. */
 export function parseSize(text: string): number | undefined {
   const size = /^\+?\d+$/.test(text) ? Number(text) : 0;
   return size > 0 && Number.isSafeInteger(size) ? size : undefined;
 }
 
-/** What is a member, whoever came first before the others: of too many only the first count. */
+/**
+ * Returns the valid member entries in order of registration. If too many members register, only the earliest ones
+ * count.
+ */
 export function sortByRegistration(entries: readonly RegisteredMember[]): readonly RegisteredMember[] {
   const members = entries.filter(({ peers }) => peers.includes("="));
   return members.toSorted((a, b) => Number(a.createRevision - b.createRevision));
 }
 
-/** Whether there is no place for a member: others came first. `members` are in order. */
+/**
+ * Checks whether other members have already taken all places in the cluster. `members` must be in order of
+ * registration.
+ */
 export function isFull(members: readonly { readonly key: string }[], self: string, size: number): boolean {
   const position = members.findIndex(({ key }) => key === self);
   return (position < 0 ? members.length : position) >= size;
 }
 
-/** The founding members in the form of `--initial-cluster`. */
+/** Formats the initial members as a value of `--initial-cluster`. */
 export function initialClusterText(members: readonly RegisteredMember[], size: number): string {
   return members
     .slice(0, size)

@@ -1,34 +1,37 @@
 import type { ServerUrl } from "../config/values/server-url.ts";
 import type { Logger } from "../ports/logger.ts";
 
-/** What is asked of the domain name system. */
+/** The DNS lookups that discovery needs. */
 export interface NameResolver {
-  /** The records of `_service._tcp.domain`. */
+  /** Returns the SRV records of a name such as `_service._tcp.domain`. */
   srv(name: string): Promise<readonly { readonly name: string; readonly port: number }[]>;
-  /** One address of a host. */
+  /** Resolves a host name to one IP address. */
   address(host: string): Promise<string>;
 }
 
-/** Whose SRV records are asked for, and by whom. */
+/** The domain and service to look up, and the identity of the local member. */
 export interface DnsDiscoveryOptions {
   readonly domain: string;
   readonly serviceName: string | undefined;
-  /** This member's name and the peer URLs that it advertises: a record with the same address is its own. */
+  /**
+   * This member's name and its advertised peer URLs. A record that resolves to the same address belongs to this member.
+   */
   readonly selfName: string;
   readonly advertised: readonly ServerUrl[];
   readonly resolver: NameResolver;
   readonly logger: Logger;
 }
 
-/** The two services of etcd's members, whose records are put together. */
+/** etcd's two SRV services for members. The records of both are combined. */
 const SERVICES = [
   { scheme: "https", service: "etcd-server-ssl" },
   { scheme: "http", service: "etcd-server" },
 ] as const;
 
 /**
- * The founding members in the form of `--initial-cluster`, from SRV records (etcd's srv.GetCluster). The others have
- * numbers for names, as records have none; a member's id does not depend on it. Rejects where this member is not there.
+ * Discovers the initial members from SRV records, and returns them in the format of `--initial-cluster` (etcd's
+ * srv.GetCluster). Records contain no member names, so the other members are numbered. A member's ID does not depend on
+ * its name. Rejects if no record belongs to this member.
  */
 export async function dnsMembers(options: DnsDiscoveryOptions): Promise<string> {
   const { domain, serviceName, selfName, logger } = options;
@@ -59,7 +62,7 @@ export async function dnsMembers(options: DnsDiscoveryOptions): Promise<string> 
 
 interface LookupResult {
   readonly members: readonly string[];
-  /** Why there are none. */
+  /** The reason why no members were found. */
   readonly problem: string | undefined;
 }
 

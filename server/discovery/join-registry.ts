@@ -6,33 +6,33 @@ import { discoveryFailure } from "./discovery-failure.ts";
 import { initialClusterText, sortByRegistration, isFull, parseSize } from "./discovery-registry.ts";
 import type { RegisteredMember, RegistryKeys } from "./discovery-registry.ts";
 
-/** The first pause before the registry is asked again, and how often it doubles (etcd's maxExponentialRetries). */
+/** The delay before the first retry, and how many times it doubles (etcd's maxExponentialRetries). */
 const FIRST_PAUSE_MS = 2000;
 const MAX_DOUBLINGS = 7;
 
-/** What a discovery service has to offer; every call may fail, and is tried again. */
+/** The operations of a discovery service. Any call may fail, and is then retried. */
 export interface Registry {
   value(key: string): Promise<string | undefined>;
   membersUnder(prefix: string): Promise<{ readonly members: readonly RegisteredMember[]; readonly revision: bigint }>;
   write(key: string, value: string): Promise<void>;
-  /** Resolves once something under the prefix is written at a revision or later. */
+  /** Resolves once a key under the prefix is written at or after `fromRevision`. */
   waitForChange(prefix: string, fromRevision: bigint): Promise<void>;
 }
 
-/** Who joins, what with, and what it tells the others. */
+/** The member that joins, and its connection to the registry. */
 export interface JoiningMember {
   readonly registry: Registry;
   readonly keys: RegistryKeys;
-  /** This member in the form of `--initial-cluster`. */
+  /** This member's name and peer URLs, in the format of `--initial-cluster`. */
   readonly peers: string;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Writes this member into the registry and waits until as many are there as are wanted (etcd v3discovery.JoinCluster).
- * Answers with all of them in the form of `--initial-cluster`; an unreachable registry is asked for ever, one that is
- * full or not set up ends the start.
+ * Registers this member and waits until the expected number of members have registered (etcd's
+ * v3discovery.JoinCluster). Returns them in the format of `--initial-cluster`. It retries forever while the registry is
+ * unreachable, and rejects if the cluster is full or its size is not configured.
  */
 export async function joinRegistry(member: JoiningMember): Promise<string> {
   const { registry, keys, peers, logger } = member;

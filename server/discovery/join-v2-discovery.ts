@@ -8,31 +8,36 @@ import { discoveryFailure } from "./discovery-failure.ts";
 import { isFull, parseSize } from "./discovery-registry.ts";
 import { NoV2KeysError, UnavailableError, V2_NODE_EXISTS, V2KeysError, type V2Keys, type V2Node } from "./v2-keys.ts";
 
-/** The first pause before the service is asked again, how often it doubles, and how often it is asked at all (etcd's numbers). */
+/**
+ * The delay before the first retry, how many times it doubles, and the maximum number of retries. The values are
+ * etcd's.
+ */
 const FIRST_PAUSE_MS = 2000;
 const MAX_DOUBLINGS = 7;
 const MAX_RETRIES = 2 ** 32 - 1;
 
-/** Who joins, what with, and what it tells the others. */
+/** The member that joins, and its connection to the discovery service. */
 export interface JoiningMember {
   readonly keys: V2Keys;
-  /** The folder of the token. */
+  /** The discovery token's folder. */
   readonly folder: string;
   readonly memberId: bigint;
-  /** This member in the form of `--initial-cluster`. */
+  /** This member's name and peer URLs, in the format of `--initial-cluster`. */
   readonly peers: string;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Writes this member under the token and waits until as many are there as are wanted (etcd v2discovery.JoinCluster).
- * Answers with all of them in the form of `--initial-cluster`. An unreachable service is asked again and again; one that
- * is full, not set up, knows this member already or hangs ends the start.
+ * Registers this member under the token and waits until the expected number of members have registered (etcd's
+ * v2discovery.JoinCluster). Returns them in the format of `--initial-cluster`.
+ *
+ * It retries while the service is unreachable. It rejects if the cluster is full, its size is not configured, this
+ * member is already registered, or a request times out.
  */
 export async function joinV2Discovery(member: JoiningMember): Promise<string> {
   const retries = new Retries(member);
-  // Whoever finds the cluster full leaves no trace in it.
+  // Check before registering, so that a member that finds the cluster full leaves no entry behind.
   await readStatusWithRetries(member, retries);
   await register(member);
   for (;;) {
@@ -44,12 +49,12 @@ export async function joinV2Discovery(member: JoiningMember): Promise<string> {
 
 interface ClusterStatus {
   readonly size: number;
-  /** In the order of their coming, with the last part of their keys. */
+  /** The members in order of registration. Each key is reduced to its last path segment. */
   readonly members: readonly V2Node[];
   readonly index: number;
 }
 
-/** How many are wanted, and who is there; asked until the service can be reached. */
+/** Reads the expected size and the registered members, and retries while the service is unavailable. */
 async function readStatusWithRetries(member: JoiningMember, retries: Retries): Promise<ClusterStatus> {
   for (;;) {
     try {
@@ -87,7 +92,10 @@ async function readClusterSize(keys: V2Keys, path: string): Promise<number> {
   return size;
 }
 
-/** Once only: whether a write that failed was done nobody can tell, and a second one would find this member there. */
+/**
+ * Registers this member, without retries. A write that failed may still have been applied, and a second attempt would
+ * then find a duplicate.
+ */
 async function register(member: JoiningMember): Promise<void> {
   const { keys, folder, peers } = member;
   const path = posix.join("/", folder, selfName(member));
@@ -99,11 +107,15 @@ async function register(member: JoiningMember): Promise<void> {
     }
     return throwFatal(error);
   });
-  // The folder is listed next, perhaps by another member of the service: that one has to know of the key by then.
+  // Wait until the key is visible, because the folder is listed next, possibly by another member of the discovery
+  // service.
   await keys.waitForChange(node.createdIndex - 1, path, "key").catch(throwFatal);
 }
 
-/** Everybody, once as many have come as are wanted; or that the service went away meanwhile. */
+/**
+ * Waits until the expected number of members have registered, and returns them. Returns the error instead if the
+ * service becomes unavailable.
+ */
 async function waitForMembers(
   member: JoiningMember,
   { size, members, index }: ClusterStatus,
@@ -147,7 +159,7 @@ function selfName({ memberId }: JoiningMember): string {
   return memberId.toString(16);
 }
 
-/** Ends the start with what went wrong, unless asking again may help. */
+/** Rethrows an error that a retry may fix. Converts any other error to a fatal discovery failure. */
 function throwRetryableOrFatal(error: unknown): never {
   if (error instanceof UnavailableError) throw error;
   return throwFatal(error);
@@ -157,7 +169,7 @@ function throwFatal(error: unknown): never {
   throw discoveryFailure(messageOf(error));
 }
 
-/** The pauses between attempts, which grow over the whole of a start. */
+/** The backoff between attempts. It keeps growing across all steps of one start. */
 class Retries {
   readonly #member: JoiningMember;
   #count = 0;

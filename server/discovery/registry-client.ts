@@ -68,7 +68,10 @@ export class RegistryClient implements Registry {
   }
 }
 
-/** As etcd's client decides by the first endpoint: https is always TLS, http never, without a scheme if TLS is set up. */
+/**
+ * Chooses TLS by the first endpoint, as etcd's client does. An https endpoint always uses TLS, and an http endpoint
+ * never does. An endpoint without a scheme uses TLS if it is configured.
+ */
 function tlsFor([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined): ClientTls | undefined {
   if (first.startsWith("http://") || first.startsWith("unix://")) return undefined;
   if (tls === undefined) return undefined;
@@ -84,7 +87,7 @@ function tlsFor([first = ""]: readonly string[], tls: V3DiscoveryTls | undefined
 function prefixRange(prefix: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   const key = bytes(prefix);
   const rangeEnd = key.slice();
-  // A prefix of ours ends with a letter, after which there is another byte.
+  // The prefix ends with a letter, so incrementing its last byte cannot overflow.
   rangeEnd[rangeEnd.length - 1] = (rangeEnd.at(-1) ?? 0) + 1;
   return { key, rangeEnd };
 }

@@ -13,24 +13,24 @@ import {
   type V2Keys,
 } from "./v2-keys.ts";
 
-/** How long an answer may take, unless it is waited for (etcd's DefaultRequestTimeout). */
+/** The timeout for all requests except watches (etcd's DefaultRequestTimeout). */
 const REQUEST_TIMEOUT_MS = 5000;
-/** A connection on which a change is waited for is looked after this often. */
+/** The TCP keepalive delay, which detects a dead connection during a watch. */
 const KEEPALIVE_MS = 30_000;
 const MAX_REDIRECTS = 10;
-/** Largest answer that is read: a thousand members fit in. */
+/** The maximum size of a response. It is enough for a thousand members. */
 const MAX_RESPONSE_BYTES = 1 << 20;
 
-/** Keys behind the URL of a folder, over HTTP. */
+/** An HTTP client for the v2 keys API, for the folder at a discovery URL. */
 export class V2KeysClient implements V2Keys {
   /** The path of the folder. */
   readonly folder: string;
-  /** The proxy on the way there, without its password. */
+  /** The proxy's URL, with its password redacted. */
   readonly proxy: string | undefined;
   readonly #url: URL;
   readonly #agents: Agents;
 
-  /** Ends the start where the URL of the folder or of the proxy is none. */
+  /** Throws a discovery failure if the folder's URL or the proxy's URL is invalid. */
   constructor(url: string, proxy: string | undefined) {
     this.#url = folderUrl(url);
     this.folder = this.#url.pathname;
@@ -55,7 +55,7 @@ export class V2KeysClient implements V2Keys {
     const waitIndex = String(index > 0 ? index + 1 : 0);
     const query = { wait: "true", waitIndex, recursive: String(scope === "folder") };
     for (;;) {
-      // The service ends a wait without an answer when nothing has happened for long.
+      // The service ends a watch with an empty response if nothing has changed for a long time.
       const response = parseReply(await this.#request(path, query, {}));
       if (response !== undefined) return response;
     }
@@ -82,7 +82,7 @@ export class V2KeysClient implements V2Keys {
 
 interface Call {
   readonly timeoutMs?: number;
-  /** What is put; without it the key is read. */
+  /** The body of a PUT request. Without it, the request is a GET. */
   readonly body?: string;
 }
 
@@ -145,7 +145,7 @@ function throwOnServerError(service: URL, reply: Reply): Reply {
   return reply;
 }
 
-/** Undefined: it says yes, and nothing. */
+/** Parses a reply, and throws if it is an error. Returns undefined for a successful reply with an empty body. */
 function parseReply({ status, body, index }: Reply): V2Response | undefined {
   if (status !== 200 && status !== 201) throw parseV2Error(body) ?? invalidResponseError();
   if (body === "") return undefined;
@@ -170,7 +170,7 @@ function folderUrl(text: string): URL {
   throw discoveryFailure(`invalid URL ${JSON.stringify(text)}`, "--discovery must begin with http:// or https://");
 }
 
-/** Without a scheme it is http's, as in etcd. */
+/** Parses a proxy address. As in etcd, the scheme defaults to http. */
 function parseProxy(text: string): URL {
   for (const candidate of [text, `http://${text}`]) {
     if (/^https?:/.test(candidate) && URL.canParse(candidate)) return new URL(candidate);
@@ -187,7 +187,7 @@ function withoutPassword(proxy: URL): string {
   return redacted.href;
 }
 
-/** Connections that know of no proxy but the one that is given, and trust whom the machine trusts. */
+/** HTTP and HTTPS agents that use only the given proxy, if any, and trust the system's CAs. */
 class Agents {
   readonly #http: HttpAgent;
   readonly #options: AgentOptions;

@@ -1,19 +1,22 @@
 import { isMapping } from "../base/is-mapping.ts";
 
-/** The keys of an etcd of release 3.5 or before, as far as discovery needs them (etcd's v2 API). */
+/** The part of etcd's v2 keys API (etcd 3.5 and earlier) that discovery needs. */
 export interface V2Keys {
-  /** A key, or a folder with what is in it. Rejects with Unavailable where asking again may help. */
+  /** Reads a key, or a folder with its children. Rejects with an UnavailableError if a retry may succeed. */
   get(path: string): Promise<V2Response>;
-  /** Writes a key that must not be there yet. */
+  /** Creates a key, which must not exist yet. */
   create(path: string, value: string): Promise<V2Response>;
-  /** The first change after an index, of a key or of what is in a folder. Rejects with Unavailable as `get` does. */
+  /**
+   * Waits for the first change after an index, either to a key or within a folder. Rejects with an UnavailableError as
+   * `get` does.
+   */
   waitForChange(index: number, path: string, scope: "key" | "folder"): Promise<V2Response>;
 }
 
-/** What was found, or what has changed. */
+/** A successful response, with the node that was read or changed. */
 export interface V2Response {
   readonly node: V2Node;
-  /** The service's index when it answered: what comes later is a change after it. */
+  /** The service's index at the time of the response. Later changes have a higher index. */
   readonly index: number;
 }
 
@@ -23,11 +26,11 @@ export interface V2Node {
   readonly value: string;
   readonly createdIndex: number;
   readonly modifiedIndex: number;
-  /** What is in a folder. */
+  /** The children of a folder. */
   readonly nodes: readonly V2Node[];
 }
 
-/** The service answered that it cannot do this. */
+/** An error response from the service. */
 export class V2KeysError extends Error {
   override readonly name = "V2KeysError";
   readonly code: number;
@@ -38,27 +41,30 @@ export class V2KeysError extends Error {
   }
 }
 
-/** What answers is no v2 API. */
+/** Thrown if a response does not come from a v2 keys API. */
 export class NoV2KeysError extends Error {
   override readonly name = "NoV2KeysError";
 }
 
-/** Nobody answers, or one that has no leader at present. */
+/** Thrown if the service is unreachable or currently has no leader. */
 export class UnavailableError extends Error {
   override readonly name = "UnavailableError";
 }
 
-/** The service's number for a key that is there already. */
+/** The service's error code for a key that already exists. */
 export const V2_NODE_EXISTS = 105;
 
-/** Reads the body of an answer that says yes; undefined if it is none of the v2 API. */
+/** Parses the body of a successful response. Returns undefined if it is not a v2 API response. */
 export function parseV2Response(body: string, index: string | undefined): V2Response | undefined {
   const response = parseObject(body);
   const node = response && readNode(response["node"]);
   return node && { node, index: Number(index ?? 0) };
 }
 
-/** Reads the body of an answer that says no, in the form in which etcd shows it; undefined if it is none of the v2 API. */
+/**
+ * Parses the body of an error response, and formats the message as etcd does. Returns undefined if it is not a v2 API
+ * response.
+ */
 export function parseV2Error(body: string): V2KeysError | undefined {
   const response = parseObject(body);
   if (response === undefined) return undefined;
@@ -71,7 +77,7 @@ export function parseV2Error(body: string): V2KeysError | undefined {
 
 function readNode(value: unknown): V2Node | undefined {
   if (!isMapping(value)) return undefined;
-  // The root of all keys has none.
+  // The root node has no key.
   const { key = "", value: text, createdIndex, modifiedIndex, nodes } = value;
   if (typeof key !== "string") return undefined;
   const children = Array.isArray(nodes) ? nodes.map(readNode).filter((node) => node !== undefined) : [];

@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
 import type { Random } from "../base/prng.ts";
 
-/** Randomness of the operating system; elections of different members must not fall on the same tick. */
+/** Random numbers from the operating system, so that different members do not start elections on the same tick. */
 export const cryptoRandom: Random = { below: (bound) => randomInt(bound) };

@@ -2,7 +2,7 @@ import { totalmem } from "node:os";
 
 /** The memory that this process may use: the machine's, or less if its container has a limit. */
 export function machineMemoryBytes(): number {
-  // Without a limit it is 0, or more than there is.
+  // Without a limit, `constrainedMemory` returns 0 or a value larger than the machine's memory.
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 

@@ -4,17 +4,21 @@ import { after, every } from "../timers/after.ts";
 import { eventLoop } from "../timers/event-loop.ts";
 import { outsideClientWork } from "./process-guard.ts";
 
-/** The clock of this machine and the turns of Node's event loop. */
+/** The `Clock` port on the system's clocks and Node's event loop. */
 export const nodeClock: Clock = {
   ...eventLoop,
   unixMs: () => Date.now(),
-  // Uptime goes on while a machine is suspended, and the monotonic clock does not; nobody sets either of them.
+  // Uptime advances while the machine is suspended, but the monotonic clock does not. Neither is affected by changes to
+  // the wall clock.
   suspendedMs: () => uptime() * 1000 - Number(process.hrtime.bigint()) / 1e6,
   after,
   every,
 };
 
-/** The same for what a member does for everybody: a client whose request sets off a timer or a turn does not own it. */
+/**
+ * The clock for member-wide work. Its callbacks run outside any client's context, so they are not attributed to the
+ * client whose request happened to schedule them.
+ */
 export const memberClock: Clock = {
   ...nodeClock,
   after: (delayMs, run) => outsideClientWork(after, delayMs, run),

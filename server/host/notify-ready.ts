@@ -1,17 +1,17 @@
 import { execFile } from "node:child_process";
 import type { Logger } from "../ports/logger.ts";
 
-/** How long the service manager may take to listen. */
+/** How long to wait for the service manager to accept the notification. */
 const NOTIFY_TIMEOUT_MS = 10_000;
 
 /**
- * Tells the service manager that this process serves, if it wants to know (`Type=notify` of a systemd unit; sd_notify). Node has
- * no datagram sockets in the file system, so systemd's own program sends the message: the unit needs `NotifyAccess=all`.
+ * Notifies systemd that this process is ready, if the unit has `Type=notify` (sd_notify). Node has no Unix datagram
+ * sockets, so the `systemd-notify` program sends the message. The unit therefore needs `NotifyAccess=all`.
  */
 export async function notifyReady(logger: Logger): Promise<void> {
   const { NOTIFY_SOCKET, PATH } = process.env;
   if (!NOTIFY_SOCKET) return;
-  // What this process starts from now on must not speak for it.
+  // Child processes that start later must not send notifications on behalf of this process.
   delete process.env["NOTIFY_SOCKET"];
   const failure = await new Promise<Error | null>((resolve) => {
     const options = { env: { NOTIFY_SOCKET, PATH }, timeout: NOTIFY_TIMEOUT_MS };

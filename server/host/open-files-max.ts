@@ -1,11 +1,14 @@
 import { readFileSync } from "node:fs";
 
-/** Where the system does not say it. */
+/** Used if the system does not report the limit. */
 const DEFAULT_LIMIT = 1024;
-/** Where there is no limit. */
+/** Used if there is no limit. */
 const UNLIMITED_FALLBACK = 1_048_576;
 
-/** How many files and connections this process may have open at a time. Node has raised that as far as it may. */
+/**
+ * Returns how many files and connections this process may have open at a time. Node has already raised the limit as far
+ * as it is allowed to.
+ */
 export function openFilesMax(): number {
   try {
     const text = /^Max open files +(\d+|unlimited)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];

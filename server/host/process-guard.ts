@@ -3,13 +3,19 @@ import { messageOf } from "../base/message-of.ts";
 import type { ClientGuard, ClientWork } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 
-/** Whose work is being done. Node carries it along with promises, timers and callbacks. */
+/** The client work that is currently running. Node propagates it through promises, timers and callbacks. */
 const currentWork = new AsyncLocalStorage<ClientWork>();
 
-/** Calls a function as nobody's work: for what serves many clients at once, whoever happened to set it off. */
+/**
+ * Calls a function outside any client's context. Use it for work that serves many clients, regardless of which one
+ * triggered it.
+ */
 export const outsideClientWork = AsyncLocalStorage.snapshot();
 
-/** Work is entered from here, and Node puts back what was before: `current.run` copies the context twice, at five times the cost. */
+/**
+ * The scope from which client work is entered. Node restores the previous context on leaving it. `currentWork.run`
+ * would copy the context twice, at five times the cost.
+ */
 const rootScope = new AsyncResource("ClientWork");
 
 /** Confines a bug to the client work that hit it. It also attributes uncaught exceptions to that work. */
@@ -21,7 +27,7 @@ export class ProcessGuard implements ClientGuard {
     this.#logger = logger;
   }
 
-  /** How many bugs have been met in the work of clients since the start. */
+  /** The number of bugs that client work has hit since the process started. */
   get bugs(): number {
     return this.#bugCount;
   }
@@ -43,7 +49,10 @@ export class ProcessGuard implements ClientGuard {
     this.#report(error, currentWork.getStore());
   };
 
-  /** Ends the work that an uncaught exception belongs to. False: it is no client's, so the process cannot go on. */
+  /**
+   * Fails the client work that an uncaught exception belongs to. Returns false if it belongs to no client, in which
+   * case the process must exit.
+   */
   failCurrentWork(error: unknown): boolean {
     const work = currentWork.getStore();
     if (work) this.#failWork(work, error);

@@ -1,6 +1,6 @@
 import { lookup } from "node:dns/promises";
 
-/** One address of a host, by the machine's name service; an address leads to itself. */
+/** Resolves a host name to one IP address with the system's resolver. An IP address resolves to itself. */
 export async function resolveAddress(host: string): Promise<string> {
   return (await lookup(host)).address;
 }

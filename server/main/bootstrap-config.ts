@@ -14,8 +14,8 @@ import { nodeConfig } from "./node-config.ts";
 import { V2KeysClient } from "../discovery/v2-keys-client.ts";
 
 /**
- * The configuration with all founding members, asked for where the flags do not list them. To be called only while the
- * data dir is empty: later the members are what the log says.
+ * Returns the configuration with all initial members, using discovery if the flags do not list them. Call it only while
+ * the data directory is empty. After that, the log determines the membership.
  */
 export async function bootstrapConfig(config: Config, logger: Logger): Promise<Config> {
   const { discovery } = config;
@@ -25,7 +25,7 @@ export async function bootstrapConfig(config: Config, logger: Logger): Promise<C
     case "dns":
       return withMembers(config, await discoverFromDns(config, discovery, logger));
     case "v3":
-      // A member that joins a running cluster is told by its members who they are.
+      // A member that joins a running cluster gets the membership from the existing members.
       if (config.initialClusterState === "existing") return config;
       return withMembers(config, await discoverFromRegistry(config, discovery, logger));
     case "v2":
@@ -42,7 +42,7 @@ async function discoverFromRegistry(config: Config, discovery: V3DiscoveryConfig
     "discovery-endpoints": discovery.endpoints.join(","),
   });
   const { memberId, peers } = localRegistration(config);
-  // With a client of gRPC, which no other start needs.
+  // Imported lazily, because only v3 discovery needs the gRPC client.
   const { RegistryClient } = await import("../discovery/registry-client.ts");
   const registry = new RegistryClient(discovery);
   try {
@@ -64,7 +64,10 @@ async function discoverFromV2(config: Config, { url, proxy }: V2DiscoveryConfig,
   }
 }
 
-/** The id follows from this member's own URLs and the token, so it is the same alone and among the others. */
+/**
+ * Returns the ID and the peer URLs that this member registers. The ID depends only on its own URLs and the cluster
+ * token, so it does not change once the other members are known.
+ */
 function localRegistration(config: Config): { readonly memberId: bigint; readonly peers: string } {
   const { selfId: memberId } = newClusterIdentity(nodeConfig(config).cluster);
   return { memberId, peers: formatInitialCluster(config.initialCluster) };

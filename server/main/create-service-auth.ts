@@ -4,7 +4,10 @@ import { nodeClock } from "../host/node-clock.ts";
 import { WorkerPasswordHasher } from "../host/credentials/password-hasher.ts";
 import type { Logger } from "../ports/logger.ts";
 
-/** How users prove who they are, as configured. Rejects with the key file that is wrong. */
+/**
+ * Creates the authentication components from the configuration. Rejects with a TokenKeyError if a JWT key file is
+ * unusable.
+ */
 export async function createServiceAuth(config: Config, logger: Logger): Promise<ServiceAuth> {
   return {
     hasher: new WorkerPasswordHasher(config.bcryptCost),
@@ -21,7 +24,7 @@ async function createTokenProvider({ authToken }: Config, logger: Logger): Promi
       logger.warn("simple token is not cryptographically signed");
       return { kind: "simple" };
     case "jwt": {
-      // With a library that no other start needs.
+      // Imported lazily, because only JWT tokens need its library.
       const { JwtSigner } = await import("../host/credentials/token-signer.ts");
       return { kind: "signed", signer: await JwtSigner.open(authToken, nodeClock) };
     }

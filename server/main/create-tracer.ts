@@ -2,7 +2,10 @@ import type { Config } from "../config/config.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Tracer } from "../ports/tracer.ts";
 
-/** Undefined without `--enable-distributed-tracing`; then none of its libraries is loaded. */
+/**
+ * Creates the tracer. Without `--enable-distributed-tracing`, it returns undefined and loads none of the tracing
+ * libraries.
+ */
 export async function createTracer({ tracing }: Config, logger: Logger): Promise<Tracer | undefined> {
   if (!tracing) return undefined;
   const { otlpTracer } = await import("../observability/otlp-tracer.ts");

@@ -5,13 +5,16 @@ import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { peerDialWindowMs } from "./listeners/early-peers.ts";
 
-/** Reading so many records takes a start more than a second. */
+/**
+ * The minimum number of records before the key index is saved in the store. Reading this many records adds more than a
+ * second to a start.
+ */
 const SAVED_INDEX_RECORDS = 200_000;
 const MEGABYTE = 1024 * 1024;
-/** etcd's, for a TTL of 0. */
+/** etcd's default, which applies if the TTL is 0. */
 const DEFAULT_TOKEN_TTL_SECONDS = 300;
 
-/** The node's part of the configuration. */
+/** Derives the node's settings from the server configuration. */
 export function nodeConfig(config: Config): NodeConfig {
   const memoryBytes = machineMemoryBytes();
   const { responseBudgetBytes, maxResponseBytes } = memoryLimits(memoryBytes);

@@ -2,10 +2,10 @@ import type { NodeIdentity } from "../api/telemetry/identity-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { FEATURE_GATE_NAMES, FEATURE_GATES, STAGE_GATES } from "../config/flags/feature-gates.ts";
 
-/** What the metrics tell of this process: what it runs on, and which features are on. */
+/** Describes this process for the metrics: its runtime, and which feature gates are enabled. */
 export function nodeIdentity({ featureGates, compatibility }: Config): NodeIdentity {
   const knownGates = FEATURE_GATE_NAMES.filter((name) => !compatibility.unknownGates.includes(name));
-  // Whether a whole stage was switched on is in its gates by now.
+  // A switch for a whole stage has already been applied to the stage's gates, so its value is derived from them.
   const stages = Object.entries(STAGE_GATES).map(([name, stage]) => {
     const gates = knownGates.filter((gate) => FEATURE_GATES[gate].stage === stage);
     const isEnabled = gates.every((gate) => featureGates[gate] && !FEATURE_GATES[gate].default);

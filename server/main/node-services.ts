@@ -31,7 +31,10 @@ export function nodeMethods(
   return tracer ? traceCalls(methods, tracer, config.compatibility) : methods;
 }
 
-/** What is told of every call, whoever carries it: it is counted, and one that took long is logged (etcd's words). */
+/**
+ * Creates the observers that gRPC and the JSON gateway notify of every call. They update the metrics, and log slow
+ * calls with etcd's message.
+ */
 export function callObservers(
   methods: readonly BoundMethod[],
   metrics: ScrapableMetrics,
@@ -56,7 +59,7 @@ export function callObservers(
   };
 }
 
-/** What a member says over plain HTTP. */
+/** Returns the data sources for a member's version, health, metrics and debug endpoints. */
 export function nodeHttpSources(node: Node, metrics: ScrapableMetrics): HttpSources {
   return {
     version: () => ({
@@ -71,7 +74,7 @@ export function nodeHttpSources(node: Node, metrics: ScrapableMetrics): HttpSour
   };
 }
 
-/** What Go's expvar and etcd show, as far as it means something here. */
+/** Returns the variables for /debug/vars: those of Go's expvar and etcd that have an equivalent here. */
 function debugVariables(node: Node): Readonly<Record<string, unknown>> {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   const { leader, term, commitIndex, appliedIndex } = node.raftStatus;

@@ -1,10 +1,15 @@
 import { ExplainedError } from "../base/explained-error.ts";
 
-/** The cluster has removed this member: nothing went wrong, and to start it again would be in vain. */
+/**
+ * Signals that the cluster has removed this member. This is not a failure, and restarting the member would not help.
+ */
 export class RemovedError extends ExplainedError {
   override readonly name = "RemovedError";
 
-  /** Etcd's words, and what those need who have added it again. `advice`: on what others say, and this member's log does not. */
+  /**
+   * The message starts with etcd's text and explains how to add the member again. `advice` is set if only peers report
+   * the removal and this member's own log does not contain it.
+   */
   constructor(advice: string | undefined) {
     super(
       "the member has been permanently removed from the cluster, and its data directory cannot be reused. To " +

@@ -21,15 +21,15 @@ import { setUpTls } from "./listeners/tls.ts";
 import { createTracer } from "./create-tracer.ts";
 import { onShutdownSignal } from "./signals.ts";
 
-/** Running calls may take this long to end after a signal: etcd's request timeout. */
+/** The grace period for running calls after a shutdown signal. It equals etcd's request timeout. */
 const STOP_GRACE_MS = 7000;
 
-/** Runs a member until it is told to stop. */
+/** Runs a member until the process receives a shutdown signal. */
 export async function serve(config: Config, logger: Logger): Promise<void> {
   const { onFatal, guard } = handleFailures(logger);
   logger.info("starting an etcd-compatible server", startFields(config));
   try {
-    // First, because --auto-tls writes its certificates into the data dir.
+    // This check comes first, because --auto-tls writes its certificates into the data directory.
     await rejectForeignData(nodeDisk, resolveDataFolder(config));
     const metrics = prometheusMetrics();
     registerBugMetrics(guard, metrics);
@@ -38,7 +38,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await createServiceAuth(config, logger);
     const tracer = await createTracer(config, logger);
-    // Bound before the disk is touched: a used port must not leave half a data dir behind.
+    // Bind before touching the disk, so that a port in use does not leave a half-initialized data directory behind.
     await peerServer.listen();
     await clientPort.listen(clientServer);
     const node = await startMember({ config, logger, peerServer, peerTls, onFatal });

@@ -1,4 +1,7 @@
-/** What the launcher says of SIGHUP, which Node takes back into its own hands before anybody could look: `ignored`, or `default`. */
+/**
+ * The environment variable in which the launcher passes the inherited disposition of SIGHUP: `ignored` or `default`.
+ * Node resets the disposition before any script can read it.
+ */
 const SIGHUP_VARIABLE = "KVORUM_SIGHUP";
 
 /** Whether the process is known to have been started with SIGHUP ignored. */
@@ -7,9 +10,10 @@ export function isUnderNohup(): boolean {
 }
 
 /**
- * Runs once when the process is asked to stop; afterwards the signal acts as if nobody had caught it. As in
- * Go, a process that was started with SIGHUP ignored, by `nohup`, outlives its terminal. Without the launcher that is not
- * known, and a member that lives on does less harm.
+ * Calls `stop` once on SIGTERM or SIGINT, and then raises the signal again with its default action.
+ *
+ * As in Go, a process that was started with SIGHUP ignored, as by `nohup`, outlives its terminal. Without the launcher,
+ * the inherited disposition is unknown. SIGHUP is then ignored too, because a member that keeps running does less harm.
  */
 export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
   if (process.env[SIGHUP_VARIABLE] !== "default") process.on("SIGHUP", () => undefined);
@@ -19,7 +23,7 @@ export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>
       if (isStopping) return;
       isStopping = true;
       void stop(signal).finally(() => {
-        // As process 1 of a container the default action would be ignored.
+        // The kernel ignores a signal's default action for PID 1 of a container.
         if (process.pid === 1) process.exit(0);
         process.removeAllListeners(signal);
         process.kill(process.pid, signal);

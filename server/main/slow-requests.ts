@@ -29,10 +29,13 @@ const COUNTS: Readonly<Record<string, Counts>> = {
   },
 };
 
-/** The entries that hold no password and no token. */
+/** The kinds of entries that are safe to log, because they contain no password or token. */
 const DESCRIBED_ENTRIES = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;
 
-/** The fields of etcd's line "request stats". As in etcd, other methods than those in `COUNTS` have -1 and no content. */
+/**
+ * Returns the fields of etcd's "request stats" log line. As in etcd, methods that are not in `COUNTS` get counts of -1
+ * and no content.
+ */
 export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs: number): LogFields {
   const { remote, request, response } = call;
   const counts = request === undefined ? undefined : COUNTS[method.path]?.(request, response);

@@ -3,7 +3,7 @@ import type { Config } from "../config/config.ts";
 import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
 import type { LogFields } from "../ports/logger.ts";
 
-/** What the first line of a member's log says, under the names of the etcd that it stands in for. */
+/** Returns the fields of a member's first log line, named as in the etcd release that the member is compatible with. */
 export function startFields(config: Config): LogFields {
   const { compatibility, discovery } = config;
   const v2 = discovery?.kind === "v2" ? discovery : undefined;
@@ -21,12 +21,12 @@ export function startFields(config: Config): LogFields {
       "discovery-url": withoutCredentials(v2?.url ?? ""),
       "discovery-proxy": withoutCredentials(v2?.proxy ?? ""),
     }),
-    // Nothing else is served; who looks for it in the log of a start finds it.
+    // This is the only supported mode. It is logged for tools that look for it in the startup log.
     "v2-deprecation": "write-only",
   };
 }
 
-/** A URL may hold a password, and that of a proxy needs no scheme. */
+/** Removes the user name and password from a URL. The scheme is optional, because a proxy URL may omit it. */
 function withoutCredentials(url: string): string {
   return url.replace(/^(\w+:\/\/)?.*@/, "$1");
 }

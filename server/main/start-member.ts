@@ -34,7 +34,7 @@ import { peerClientTls, type PeerTlsSettings } from "./listeners/peer-tls.ts";
 import { slowApplyText } from "./slow-requests.ts";
 import { swappedDataAdvice } from "./swapped-data.ts";
 
-/** How long a connection to a peer may take, as in etcd: this, and the time of an election. */
+/** As in etcd, the timeout for dialing a peer is this plus the election timeout. */
 const BASE_DIAL_TIMEOUT_MS = 1000;
 
 export interface MemberOptions {
@@ -43,21 +43,21 @@ export interface MemberOptions {
   readonly peerServer: PeerServer;
   readonly peerTls: PeerTlsSettings;
   readonly onFatal: (error: unknown) => void;
-  /** What whoever supervises the member adds; without it the flags say all there is. */
+  /** The hooks of an operator-managed member. Without them, the flags alone determine how the member starts. */
   readonly supervision?: Supervision;
 }
 
-/** A member whose start is watched over: by `kvorum member`. */
+/** The hooks through which `kvorum member` supervises a member's start. */
 export interface Supervision {
-  /** Who the member has to be if it joins a running cluster. */
+  /** The identity that the member must have if it joins a running cluster. */
   readonly joinsAs: MemberIdentity | undefined;
   readonly lock: NodeDependencies["lock"];
   readonly beforeParticipating: (member: MemberIdentity) => Promise<void>;
-  /** The cluster has removed this member; without supervision that ends the process. */
+  /** Called when the cluster has removed this member. An unsupervised member exits instead. */
   readonly onRemoved: () => void;
 }
 
-/** Starts the member of this process over the real disk, clock and network. */
+/** Starts this process's member on the real disk, clock and network. */
 export async function startMember({
   config: providedConfig,
   logger,
@@ -68,13 +68,13 @@ export async function startMember({
 }: MemberOptions): Promise<Node> {
   const clock = memberClock;
   const folder = resolveDataFolder(providedConfig);
-  // Before anybody is told of a new member: the log may only be missing.
+  // Check this before discovery announces a new member, because an existing member's WAL may just be missing.
   const isBootstrapped = await hasStoredMembership(nodeDisk, folder);
   const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock, logger });
   const config = isBootstrapped
     ? ignoreDiscovery(providedConfig, folder.wal, logger)
     : await prepareBootstrap(providedConfig, logger, sameUrls);
-  // As in etcd, a later start knows the members from its log and asks for their own names.
+  // As in etcd, a restarted member reads the membership from its log and verifies each peer by its own host name.
   const serverName = isBootstrapped ? undefined : peerServerName(config);
   const { cluster, ...rest } = nodeConfig(config);
   const stats = createStats(config, logger);
@@ -109,11 +109,11 @@ export async function startMember({
       onFatal,
       random: cryptoRandom,
       sameUrls,
-      // A store that is being made of a received database is not worth the spare room.
+      // A store that is being built from a received snapshot must not use the reserved space.
       openStore: (path) => openLeveldownStore(path, path.startsWith(folder.snapshots) ? undefined : storeOptions),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
-      // Under the operator a permit says whether a cluster may be founded.
+      // Under the operator, the permit decides whether a cluster may be bootstrapped.
       earlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
       createPeerCalls: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
       openLog: await peerServer.prepare(settings),
@@ -138,14 +138,14 @@ export function resolveDataFolder({ dataDir, walDir }: Config): DataFolder {
 }
 
 /**
- * Keeps a second process out of a data dir or a log's folder. On a full disk it takes a little room, as the start does that
- * follows: they have what the last process kept back.
+ * Locks a data directory or WAL directory against other processes. Locking and starting both need a little disk space,
+ * so on a full disk this releases the space that the previous process reserved.
  */
 export async function lockFolder(folder: string, logger: Logger): Promise<DiskLock> {
   const acquire = (): Promise<DiskLock> => nodeDisk.lock(join(folder, "lock"));
   const releaseReserve = (): Promise<void> => releaseReservedSpace(nodeDisk, [join(folder, "member"), folder], logger);
   const lock = await acquire().catch(async (error: unknown) => {
-    // Only who has got hold of the lock comes to learn that there is no room for it.
+    // A full-disk error occurs only after the lock was acquired, so no other process is using the reserve.
     if (!(error instanceof DiskError && error.isFull)) throw error;
     await releaseReserve();
     return acquire();
@@ -154,7 +154,7 @@ export async function lockFolder(folder: string, logger: Logger): Promise<DiskLo
   return lock;
 }
 
-/** What the member counts; what takes too long to apply is logged, too. */
+/** Creates the member's statistics, and logs requests that take too long to apply. */
 function createStats({ warningApplyDurationMs }: Config, logger: Logger): NodeStats {
   return new NodeStats({
     nowMs: () => nodeClock.monotonicMs(),
@@ -176,7 +176,10 @@ function chooseLocalAddress(config: Config, logger: Logger): string | undefined 
   return address;
 }
 
-/** Asked of an empty data dir only: later the members are what the log says, and the flags may be out of date. */
+/**
+ * Runs discovery and verifies the bootstrap flags. Call it only for an empty data directory. After that, the log
+ * determines the membership, and the flags may be out of date.
+ */
 async function prepareBootstrap(providedConfig: Config, logger: Logger, sameUrls: SameUrls): Promise<Config> {
   const config = await bootstrapConfig(providedConfig, logger);
   const mismatch = await verifyBootstrap(config, sameUrls);

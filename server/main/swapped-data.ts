@@ -2,8 +2,8 @@ import { hexId, type NodeId } from "../base/ids.ts";
 import type { RemoteMember } from "../ports/network.ts";
 
 /**
- * What is wrong if a member is started at the peer URLs of another one: most often data dirs were swapped or copied. Nobody can say
- * for sure, for addresses change, too. Undefined: nothing is.
+ * Returns advice if this member was started at another member's peer URLs, and undefined otherwise. The usual cause is
+ * swapped or copied data directories. That is not certain, because addresses can also change.
  */
 export function swappedDataAdvice(
   members: readonly RemoteMember[],
@@ -13,7 +13,7 @@ export function swappedDataAdvice(
   const hasAdvertisedUrl = ({ peerUrls }: RemoteMember): boolean => peerUrls.some((url) => advertised.includes(url));
   const self = members.find(({ id }) => id === selfId);
   const other = members.find((member) => member.id !== selfId && hasAdvertisedUrl(member));
-  // A learner may be told to take the place of a voter.
+  // A learner that is about to replace a voter may share its URLs.
   if (!self || !other || hasAdvertisedUrl(self) || other.isLearner) return undefined;
   return (
     `this data directory belongs to member ${hexId(selfId)} at ${self.peerUrls.join(",")}, but was ` +

@@ -2,7 +2,7 @@ import { Distribution } from "../base/distribution.ts";
 import type { LabeledValue, Metrics } from "../ports/metrics.ts";
 import { ClientVersions } from "./client-versions.ts";
 
-/** What is counted of a method. */
+/** A gRPC method whose calls are counted. */
 export interface CountedMethod {
   readonly path: string;
   readonly service: string;
@@ -10,7 +10,7 @@ export interface CountedMethod {
   readonly kind: "unary" | "server_streaming" | "bidi_streaming";
 }
 
-/** The names of gRPC's status codes, by code, as Go writes them. */
+/** Go's names for the gRPC status codes, indexed by code. */
 const CODES = [
   "OK",
   "Canceled",
@@ -32,22 +32,27 @@ const CODES = [
 ] as const;
 const [OK, CANCELED] = [0, 1];
 const TYPES = { unary: "unary", server_streaming: "server_stream", bidi_streaming: "bidi_stream" } as const;
-/** Prometheus' own default, which go-grpc-prometheus uses. */
+/** Prometheus's default buckets, which go-grpc-prometheus uses. */
 const LATENCY_BUCKETS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /** Streams whose failures etcd counts, by method. */
 const STREAM_APIS: Readonly<Record<string, string>> = { Watch: "watch", LeaseKeepAlive: "lease-keepalive" };
 
-/** Counts calls under the names of go-grpc-prometheus and etcd, as etcd's alerts and dashboards ask for them. */
+/**
+ * Records gRPC calls under the metric names of go-grpc-prometheus and etcd, which etcd's alerts and dashboards expect.
+ */
 export interface CallMetrics {
-  /** `clientVersion` is what the client says of itself, if it does. */
+  /** `clientVersion` is the version that the client reports, if any. */
   onStart(method: CountedMethod, clientVersion?: string): void;
   onEnd(method: CountedMethod, code: number, durationMs: number): void;
-  /** A message of so many bytes came, or went. */
+  /** Records a received message of this size. `onSent` does the same for a sent one. */
   onReceived(method: CountedMethod, bytes: number): void;
   onSent(method: CountedMethod, bytes: number): void;
 }
 
-/** Every method is there from the start, so that a rate is seen with its first call. Durations only where `isExtensive`. */
+/**
+ * Registers the call metrics. Every method's series exists from the start, so that its first call shows up in a rate.
+ * Durations are recorded only if `isExtensive` is set.
+ */
 export function callMetrics(
   metrics: Metrics,
   methods: readonly CountedMethod[],
@@ -83,12 +88,12 @@ export function callMetrics(
   };
 }
 
-/** Numbers of one method, in plain form: they are touched several times by every call. */
+/** The counters of one method. They are plain numbers, because every call updates them several times. */
 class MethodCounts {
   readonly labels: Readonly<Record<string, string>>;
   readonly streamApi: string | undefined;
   started = 0;
-  /** By code. */
+  /** The number of completed calls, indexed by status code. */
   readonly handled = CODES.map(() => 0);
   received = 0;
   receivedBytes = 0;
@@ -97,12 +102,12 @@ class MethodCounts {
   readonly seconds = new Distribution(LATENCY_BUCKETS_SECONDS);
 
   constructor({ service, name, kind }: CountedMethod) {
-    // In the order of their names, here and below: that is how Go writes them, and how scripts look for them.
+    // Labels are in alphabetical order, here and below, because Go writes them that way and scripts rely on it.
     this.labels = { grpc_method: name, grpc_service: service, grpc_type: TYPES[kind] };
     this.streamApi = STREAM_APIS[name];
   }
 
-  /** Calls that ended neither well nor because the client went away. */
+  /** The number of calls that neither succeeded nor were canceled by the client. */
   get failures(): number {
     return this.handled.reduce((sum, count, code) => (code === OK || code === CANCELED ? sum : sum + count), 0);
   }
@@ -168,7 +173,10 @@ function handledSamples({ labels, handled }: MethodCounts): readonly LabeledValu
   return CODES.map((code, index) => ({ labels: { grpc_code: code, ...labels }, value: handled[index] ?? 0 }));
 }
 
-/** Here a stream is one thing, so a failure in either direction is told as one of receiving. */
+/**
+ * Returns a method's stream failures. The two directions of a stream are not tracked separately, so every failure is
+ * reported as a receive failure.
+ */
 function streamFailureSamples({ streamApi, failures }: MethodCounts): readonly LabeledValue[] {
   if (streamApi === undefined || failures === 0) return [];
   return [{ labels: { API: streamApi, Type: "receive" }, value: failures }];

@@ -4,14 +4,14 @@ import type { LabeledDistribution, LabeledValue } from "../ports/metrics.ts";
 
 type Labels = Readonly<Record<string, string | number>>;
 
-/** One line of the text; without a name of its own it has that of its metric. */
+/** One line of the Prometheus text format. `metricName` defaults to the name of its metric. */
 export interface Sample {
   readonly labels: Labels;
   readonly value: number;
   readonly metricName?: string;
 }
 
-/** A metric that holds nothing: its samples are asked for at every scrape. */
+/** A metric that stores no values. Its samples are read from a callback at every scrape. */
 export interface CallbackMetric {
   readonly name: string;
   readonly help: string;
@@ -19,18 +19,18 @@ export interface CallbackMetric {
   readonly read: () => readonly Sample[] | Promise<readonly Sample[]>;
 }
 
-/** Puts a reading into the registry, which needs of a metric only that it can be got. */
+/** Registers a callback metric. The registry needs only a metric's description and its `get` method. */
 export function registerCallbackMetric(registry: Registry, { read, ...metric }: CallbackMetric): void {
   const get = async () => ({ ...metric, values: await read(), aggregator: "sum" });
   registry.registerMetric({ ...metric, get } as unknown as Metric);
 }
 
-/** The samples of what has one value, or one for each of some labels. */
+/** Converts a single value or a list of labeled values to samples. */
 export function toSamples(values: number | readonly LabeledValue[]): readonly Sample[] {
   return typeof values === "number" ? [{ labels: {}, value: values }] : values;
 }
 
-/** The samples of a histogram. */
+/** Converts distributions to the bucket, sum and count samples of a histogram. */
 export function histogramSamples(name: string, series: readonly LabeledDistribution[]): readonly Sample[] {
   return series.flatMap(({ labels, distribution }) => distributionSamples(name, labels, distribution));
 }

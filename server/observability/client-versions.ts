@@ -1,12 +1,15 @@
 import type { LabeledValue } from "../ports/metrics.ts";
 
-/** Versions that are told apart: a client may claim any, and each would be a series for ever. */
+/**
+ * The maximum number of distinct versions. A client can report any version, and each one becomes a permanent time
+ * series.
+ */
 const MAX_VERSIONS = 64;
 const MAX_LENGTH = 64;
 const OTHER = "other";
 const UNKNOWN = "unknown";
 
-/** How many calls came from clients of which version. */
+/** Counts calls by client version. */
 export class ClientVersions {
   readonly #calls = { unary: new Map<string, number>(), stream: new Map<string, number>() };
 

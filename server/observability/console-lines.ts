@@ -1,6 +1,6 @@
 import type { DestinationStream } from "pino";
 
-/** The fields that have a place of their own on a line. */
+/** The fields that have their own column in a console line. */
 interface LogLine extends Readonly<Record<string, unknown>> {
   readonly level: string;
   readonly ts: string;
@@ -8,7 +8,10 @@ interface LogLine extends Readonly<Record<string, unknown>> {
   readonly msg: string;
 }
 
-/** Turns log lines in JSON into ones for people, as zap's console encoder writes them: tabs, and the other fields as JSON. */
+/**
+ * Converts JSON log lines to the human-readable format of zap's console encoder: tab-separated columns, followed by the
+ * other fields as JSON.
+ */
 export function consoleLines(destination: DestinationStream): DestinationStream {
   return {
     write(json) {
@@ -19,7 +22,7 @@ export function consoleLines(destination: DestinationStream): DestinationStream 
   };
 }
 
-/** JSON with a blank after every colon and comma, on one line. */
+/** Formats a value as one line of JSON, with a space after every colon and comma. */
 function formatSpacedJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(formatSpacedJson).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);

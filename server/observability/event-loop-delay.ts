@@ -1,7 +1,10 @@
 import { monitorEventLoopDelay, type Histogram } from "node:perf_hooks";
 import type { Metrics } from "../ports/metrics.ts";
 
-/** The quantile is that of moments so far apart, not of turns: a busy loop's many short ones would hide a long one. */
+/**
+ * The 0.999 quantile is computed as if the loop were sampled at this interval. If every iteration counted, a busy
+ * loop's many short iterations would hide a long one.
+ */
 const SAMPLE_INTERVAL_MS = 5;
 const TAIL_FRACTION = 0.001;
 const NANOSECONDS_PER_SECOND = 1e9;
@@ -18,8 +21,8 @@ const LAG: Readonly<Record<string, { readonly help: string; readonly read: (dela
 };
 
 /**
- * How late the event loop was since the last scrape: what holds it delays heartbeats and answers. Node
- * measures each turn as it ends; a timer that looks would be most of what an idle member does.
+ * Exports the event-loop delay since the last scrape. Anything that blocks the loop delays heartbeats and responses.
+ * Node measures each iteration as it ends, because a sampling timer would account for most of an idle member's work.
  */
 export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeFunc">): void {
   const iterations = monitorEventLoopDelay({ samplePerIteration: true });

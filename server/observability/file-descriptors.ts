@@ -6,7 +6,10 @@ const METRICS = [
   ["os_fd_limit", "The file descriptor limit.", "process_max_fds"],
 ] as const;
 
-/** Files that this process has open and may have, under etcd's names; what is measured is there under Prometheus' own. */
+/**
+ * Exports the number of open file descriptors and their limit under etcd's metric names. The values come from the
+ * standard Prometheus process metrics.
+ */
 export function collectFileDescriptors(registry: Registry): void {
   for (const [name, help, source] of METRICS) {
     registerCallbackMetric(registry, {

@@ -3,15 +3,16 @@ import type { Registry } from "prom-client";
 import { registerCallbackMetric, type Sample } from "./callback-metric.ts";
 
 const NAME = "go_gc_duration_seconds";
-/** The quantiles look back over one to two such times. */
+/** The quantiles cover the current window and the previous one. */
 const WINDOW_MS = 300_000;
 const QUANTILES = [0, 0.25, 0.5, 0.75, 1] as const;
 const NANOSECONDS_PER_MS = 1e6;
 const NANOSECONDS_PER_SECOND = 1e9;
 
 /**
- * How long V8's collector held the program, as Go's summary of its own. Kept in Node's histograms: prom-client's summaries
- * keep a digest, which costs more at every pause than the shorter pauses take, and milliseconds at a scrape.
+ * Tracks V8's garbage collection pauses in the format of Go's GC summary. It uses Node's histograms, because
+ * prom-client's summaries keep a digest. Updating that digest takes longer than a short pause itself, and reading it
+ * takes milliseconds per scrape.
  */
 export class GcPauses {
   #current = createHistogram();
@@ -24,7 +25,7 @@ export class GcPauses {
     this.#windowStartMs = nowMs;
   }
 
-  /** One pause took so long. */
+  /** Records one pause. */
   add(durationMs: number, nowMs: number): void {
     this.#rotateWindows(nowMs);
     this.#count++;
@@ -32,7 +33,7 @@ export class GcPauses {
     this.#current.record(Math.max(1, Math.round(durationMs * NANOSECONDS_PER_MS)));
   }
 
-  /** Quantiles of late, and sum and count since the start. */
+  /** Returns the quantiles of recent pauses, and the sum and count since the process started. */
   samples(nowMs: number): readonly Sample[] {
     this.#rotateWindows(nowMs);
     const all = createHistogram();
@@ -54,7 +55,7 @@ export class GcPauses {
   }
 }
 
-/** Watches V8's collector from now on; returns when it last ran. */
+/** Starts observing V8's garbage collections. Returns a getter for the time of the last one. */
 export function collectGcPauses(registry: Registry): { readonly lastUnixSeconds: () => number } {
   const pauses = new GcPauses(performance.now());
   let lastUnixSeconds = 0;

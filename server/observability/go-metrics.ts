@@ -4,7 +4,7 @@ import type { Registry } from "prom-client";
 import { collectGcPauses } from "./gc-pauses.ts";
 import { registerCallbackMetric } from "./callback-metric.ts";
 
-/** What is asked of Node at each scrape. */
+/** The statistics that are read from Node at each scrape. */
 interface RuntimeStats {
   readonly heap: ReturnType<typeof getHeapStatistics>;
   readonly memory: NodeJS.MemoryUsage;
@@ -54,8 +54,8 @@ const RUNTIME: readonly MetricDefinition[] = [
 ];
 
 /**
- * The names that Go programs give to their memory and their scheduler, with what Node has that is nearest. Dashboards and
- * alerts made for etcd ask for them; what there is no counterpart of is 0 and says so.
+ * Exports Go's memory and scheduler metrics with Node's closest equivalents, because dashboards and alerts for etcd
+ * expect them. A metric without an equivalent is 0, and its help text explains that.
  */
 export function collectGoMetrics(registry: Registry): void {
   const { lastUnixSeconds } = collectGcPauses(registry);
@@ -83,7 +83,7 @@ function prefixed(prefix: string): (definition: MetricDefinition) => MetricDefin
 
 let cachedStats: RuntimeStats | undefined;
 
-/** One look for all that is asked in the same turn: a scrape asks for each by itself. */
+/** Reads the statistics and caches them until the next microtask, because a scrape reads each metric separately. */
 function readRuntimeStats(): RuntimeStats {
   if (cachedStats) return cachedStats;
   queueMicrotask(() => {

@@ -2,14 +2,20 @@ import { pino, type DestinationStream } from "pino";
 import type { LogFields, Logger } from "../ports/logger.ts";
 import { LogSampler } from "./log-sampler.ts";
 
-/** Fields may quote a client. Errors have room for a stack. */
+/**
+ * Fields are truncated because they may contain client input. Error lines have a higher limit so that a stack trace
+ * fits.
+ */
 const MAX_FIELD_LENGTH = 1024;
 const MAX_ERROR_FIELD_LENGTH = 8192;
 
-/** Levels of etcd's --log-level that pino knows under the same or a near name. */
+/** Maps the values of etcd's --log-level that pino lacks to pino's closest levels. */
 const PINO_LEVELS: Readonly<Record<string, string>> = { dpanic: "error", panic: "fatal" };
 
-/** One JSON object a line with level, ts, caller and msg, as etcd's zap writes them; `caller` names the part that speaks. */
+/**
+ * Creates a logger that writes one JSON object per line with level, ts, caller and msg, like etcd's zap logger.
+ * `caller` names the component that logs.
+ */
 export function jsonLogger(destination: DestinationStream, level: string, caller = "kvorum/server"): Logger {
   const logger = pino(
     {
@@ -30,7 +36,7 @@ export function jsonLogger(destination: DestinationStream, level: string, caller
   };
 }
 
-/** Our order of arguments over pino's. */
+/** Adapts a pino method to the argument order of `Logger`, and adds sampling and field truncation. */
 function createLogMethod(write: (fields: LogFields, message: string) => void, maxLength = MAX_FIELD_LENGTH) {
   const sampler = new LogSampler();
   return (message: string, fields: LogFields = {}): void => {

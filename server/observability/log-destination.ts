@@ -1,7 +1,7 @@
 import type { DestinationStream } from "pino";
 import { consoleLines } from "./console-lines.ts";
 
-/** Where lines of a log go: to all of these, in one form. */
+/** Creates a destination that writes each log line to all outputs in the given format. */
 export function logDestination(outputs: readonly DestinationStream[], format: "json" | "console"): DestinationStream {
   const all: DestinationStream = {
     write(line) {

@@ -1,8 +1,14 @@
-/** Of the lines with one message in a second, the first so many are written, and then every hundredth: etcd's setting for zap. */
+/**
+ * Each second, the first 100 lines with the same message are written, and then every hundredth. These are etcd's
+ * settings for zap.
+ */
 const INITIAL = 100;
 const THEREAFTER = 100;
 
-/** Says whether a line is written. The log is synchronous, so a client that causes lines must not outrun whoever reads them. */
+/**
+ * Decides whether a log line is written. Logging is synchronous, so a client must not be able to trigger lines faster
+ * than the log's consumer reads them.
+ */
 export class LogSampler {
   readonly #counts = new Map<string, number>();
   #second = 0;

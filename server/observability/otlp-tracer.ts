@@ -12,22 +12,30 @@ import { messageOf } from "../base/message-of.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Span, Tracer } from "../ports/tracer.ts";
 
-/** A collector that does not answer holds up a shutdown for so long. */
+/** How long an unresponsive collector can delay a shutdown. */
 const EXPORT_TIMEOUT_MS = 3000;
-/** Longer headers are passed over (W3C Trace Context 3.3.1.5): each span would keep them until it is sent. */
+/**
+ * Longer headers are ignored (W3C Trace Context 3.3.1.5), because each span would keep them in memory until it is sent.
+ */
 const MAX_HEADER_LENGTH = 512;
 
 export interface OtlpTracerOptions {
-  /** Of the collector, as `host:port`. */
+  /** The collector's address, as `host:port`. */
   readonly address: string;
   readonly serviceName: string;
-  /** Empty: none. */
+  /** Omitted from the spans if empty. */
   readonly instanceId: string;
-  /** Of calls that are part of no trace yet, from 0 to 1. The others are sampled as their client has decided. */
+  /**
+   * The sampling rate, from 0 to 1, for calls that are not part of a trace yet. Other calls follow the client's
+   * sampling decision.
+   */
   readonly sampledShare: number;
 }
 
-/** Sends spans to an OpenTelemetry collector in batches, by gRPC without TLS, as etcd does. What it does not take is dropped. */
+/**
+ * Creates a tracer that sends spans to an OpenTelemetry collector in batches, over gRPC without TLS, as etcd does.
+ * Spans that the collector does not accept are dropped.
+ */
 export function otlpTracer(
   { address, serviceName, instanceId, sampledShare }: OtlpTracerOptions,
   logger: Logger,

@@ -29,7 +29,10 @@ export function prometheusMetrics(): ScrapableMetrics {
   };
 }
 
-/** As `registry.metrics()`, with pauses: the first scrape runs cold code for 40 ms. */
+/**
+ * Works like `registry.metrics()`, but yields to the event loop between time slices. The first scrape runs unoptimized
+ * code and takes 40 ms.
+ */
 async function renderInSlices(registry: Registry): Promise<string> {
   const texts: string[] = [];
   let sliceStartMs = performance.now();

@@ -1,7 +1,7 @@
 import type { Registry } from "prom-client";
 import { registerCallbackMetric } from "./callback-metric.ts";
 
-/** Counts scrapes as Go's handler of metrics does. */
+/** Counts scrapes like Go's promhttp handler. */
 export class ScrapeCounts {
   #inFlight = 0;
   #succeeded = 0;

@@ -1,11 +1,11 @@
 import { pause } from "../timers/pause.ts";
 
-/** After each it rests for so many times as long as it took. */
+/** After each run, the next one waits this many times as long as the run took. */
 const IDLE_FACTOR = 3;
 
 /**
- * Makes something for all who ask for it before it is begun, one after the other. However many ask, it takes a quarter of this
- * thread's time at most.
+ * Wraps a task so that runs never overlap, and all callers that arrive before a run starts share its result. However
+ * many callers there are, the task uses at most a quarter of this thread's time.
  */
 export function sharedWork<T>(task: () => Promise<T>): () => Promise<T> {
   let idle: Promise<unknown> = Promise.resolve();

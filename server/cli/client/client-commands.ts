@@ -9,7 +9,7 @@ import { checkUnsupportedVariables } from "./unsupported-variables.ts";
 
 export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status"];
 
-/** Loaded on use: `kvorum member` must not pay for grpc-js. */
+/** Loads the module on first use, so that `kvorum member` does not load grpc-js. */
 const loadKeyRequests = (): Promise<typeof KeyRequests> => import("./key-requests.ts");
 
 const RANGE_COMMANDS = [

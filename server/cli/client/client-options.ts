@@ -14,10 +14,10 @@ export interface CommandOptions extends ClientOptions {
   readonly timeoutMs: number;
 }
 
-/** Node's timers end at 2³¹ ms, about 24 days. */
+/** The longest delay that Node's timers support, about 24 days. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** The client's options for the flags. Reads the TLS files, and prompts for a missing password. */
+/** Builds the client's options from the flags. Reads the TLS files, and prompts for a missing password. */
 export async function clientOptions(flags: ConnectionFlags): Promise<CommandOptions> {
   const endpoints = parseEndpoints(flags.endpoints ?? DEFAULT_ENDPOINT);
   const timeoutMs = parseTimeoutMs(flags.commandTimeout ?? "5s");

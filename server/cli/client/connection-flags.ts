@@ -1,7 +1,7 @@
 import { Option, type Command } from "commander";
 import { CommandError, ExitCode } from "../command-error.ts";
 
-/** How to reach a cluster, as etcdctl's flags and ETCDCTL_* variables say it. */
+/** The connection settings, from etcdctl's flags and ETCDCTL_* variables. */
 export interface ConnectionFlags {
   readonly endpoints?: string;
   readonly commandTimeout?: string;
@@ -33,7 +33,7 @@ const FLAGS = [
 
 const SWITCHES = /^--(insecure-skip-tls-verify|insecure-transport|prefix)$/;
 
-/** Adds the flags to the top command, so that they can stand before or after a subcommand, as etcdctl's can. */
+/** Adds the flags to the root command, so that they can appear before or after a subcommand, as in etcdctl. */
 export function addConnectionFlags(program: Command): void {
   for (const [flags, description] of FLAGS) {
     const option = new Option(flags, `${description} (env: ${etcdctlVariableName(flags)})`);
@@ -43,7 +43,9 @@ export function addConnectionFlags(program: Command): void {
   }
 }
 
-/** The parsed flags. A flag that is not given takes the value of its variable, unless that is empty. */
+/**
+ * Returns the parsed flags. A flag that is not set takes the value of its environment variable, unless that is empty.
+ */
 export function connectionFlags(program: Command): ConnectionFlags {
   const variables = FLAGS.flatMap(([flags]) => {
     const value = process.env[etcdctlVariableName(flags)];
@@ -52,7 +54,10 @@ export function connectionFlags(program: Command): ConnectionFlags {
   return { ...Object.fromEntries(variables), ...program.opts<ConnectionFlags>() };
 }
 
-/** Gives each bare switch its value. Go's switches never take the next argument, but commander's optional values do. */
+/**
+ * Appends `=true` to each boolean flag that has no value. In Go a boolean flag never consumes the next argument, but
+ * commander's options with an optional value do.
+ */
 export function withSwitchValues(args: readonly string[]): readonly string[] {
   const result = [...args];
   for (let index = 0; index < args.length && args[index] !== "--"; index++) {
@@ -63,7 +68,7 @@ export function withSwitchValues(args: readonly string[]): readonly string[] {
   return result;
 }
 
-/** Reads the value of a switch. */
+/** Parses the value of a boolean flag. Throws if it is invalid. */
 export function isTrue(flag: string, text: string): boolean {
   if (/^(true|false|[tf10])$/i.test(text)) return /^[t1]/i.test(text);
   throw new CommandError(`--${flag} takes true or false, not "${text}"`, ExitCode.badArguments);

@@ -5,7 +5,7 @@ import { withClient } from "./with-client.ts";
 
 const HEADINGS = ["ENDPOINT", "ID", "ROLE", "VERSION", "DB SIZE", "REVISION", "TERM", "ERRORS"];
 
-/** `kvorum status`: a row for each endpoint that responds. It fails if one does not. */
+/** Implements `kvorum status`. Prints a row for each endpoint that responds, and then throws if any endpoint failed. */
 export async function printStatus(options: CommandOptions): Promise<void> {
   const results = await Promise.allSettled(
     options.endpoints.map((endpoint) =>

@@ -17,7 +17,7 @@ export interface Keys {
 
 const NEWLINE = Buffer.from("\n");
 
-/** `kvorum put`. Without a value it stores its standard input unchanged. */
+/** Implements `kvorum put`. Without a value, it stores its standard input unchanged. */
 export async function put(
   options: CommandOptions,
   key: Uint8Array,
@@ -28,22 +28,25 @@ export async function put(
   printLines(["OK"]);
 }
 
-/** `kvorum get`: a line for each key and one for its value. */
+/** Implements `kvorum get`. Prints each key and its value on separate lines. */
 export async function get(options: CommandOptions, keys: Keys): Promise<void> {
   const { kvs } = await request(options, "read", (client) => client.kv.range(toKeyRange(keys), options));
   printLines(kvs.flatMap(({ key, value }) => [key, value]));
 }
 
-/** `kvorum del`. */
+/** Implements `kvorum del`. Prints the number of deleted keys. */
 export async function del(options: CommandOptions, keys: Keys): Promise<void> {
   const { deleted } = await request(options, "write", (client) => client.kv.deleteRange(toKeyRange(keys), options));
   printLines([String(deleted)]);
 }
 
-/** `kvorum watch`: the type, key and value of each event. It resumes at another endpoint when a member fails. */
+/**
+ * Implements `kvorum watch`. Prints the type, key and value of each event. If a member fails, the watch resumes at
+ * another endpoint.
+ */
 export async function watch(options: CommandOptions, keys: Keys): Promise<void> {
   await request(options, "read", async (client) => {
-    // A watch retries without end, so a read reports a wrong endpoint or login first.
+    // A watch retries forever, so read first to report a wrong endpoint or login.
     const { header } = await client.kv.range({ ...toKeyRange(keys), countOnly: true }, options);
     for await (const { events } of watchChanges(client, {
       ...toKeyRange(keys),
@@ -53,7 +56,7 @@ export async function watch(options: CommandOptions, keys: Keys): Promise<void> 
   });
 }
 
-/** Like `withClient`, and adds what the user should know of a failure. */
+/** Calls `withClient`, and appends a hint for the user to some error messages. */
 async function request<T>(
   options: CommandOptions,
   kind: "read" | "write",
@@ -70,7 +73,10 @@ async function request<T>(
   }
 }
 
-/** An empty value is refused: it is what a failed command in a pipe, or an unset shell variable, leaves. */
+/**
+ * Reads the value from standard input. Rejects empty input, because a failed command in a pipe or an unset shell
+ * variable produces it.
+ */
 async function readValueFromStdin(): Promise<Uint8Array> {
   const value = process.stdin.isTTY ? Buffer.of() : await buffer(process.stdin);
   if (value.length > 0) return value;
@@ -82,7 +88,7 @@ async function readValueFromStdin(): Promise<Uint8Array> {
 
 function toKeyRange({ key, isPrefix }: Keys): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
   if (!isPrefix) return { key };
-  // etcd has no empty key: the range of all keys begins at the zero byte.
+  // etcd has no empty key, so the range of all keys begins at the zero byte.
   return { key: key.length === 0 ? Buffer.of(0) : key, rangeEnd: prefixEnd(key) };
 }
 

@@ -2,11 +2,11 @@ import { CommandError, ExitCode } from "../command-error.ts";
 
 interface UnsupportedVariable {
   readonly name: string;
-  /** The commands whose result etcdctl would change; undefined means all. */
+  /** The commands that the variable affects in etcdctl. Undefined means all commands. */
   readonly commands?: readonly string[];
-  /** The values that change nothing. */
+  /** The values that have no effect. */
   readonly harmless?: RegExp;
-  /** Whether it changes only how the result is printed. People export such variables for etcdctl. */
+  /** Whether the variable affects only the output format. Users often export such variables for etcdctl. */
   readonly isFormat?: boolean;
 }
 
@@ -22,7 +22,10 @@ const UNSUPPORTED_VARIABLES: readonly UnsupportedVariable[] = [
   { name: "ETCDCTL_WATCH_RANGE_END", commands: ["watch"] },
 ];
 
-/** Throws if a variable would make etcdctl use another cluster, user or key. Warns of one that would change its output. */
+/**
+ * Throws if a variable would make etcdctl use another cluster, user or key. Warns about one that would change its
+ * output.
+ */
 export function checkUnsupportedVariables(command: string): void {
   const found = UNSUPPORTED_VARIABLES.filter(({ name, commands, harmless }) => {
     const value = process.env[name];

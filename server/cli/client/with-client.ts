@@ -8,7 +8,9 @@ const DIAGNOSIS_TIMEOUT_MS = 1000;
 
 const NO_LEADER = "the cluster has no leader. Start enough members for a quorum, or check the network between them.";
 
-/** The explanation of a failure, by a part of gRPC's text. The first match counts, and `$&` stands for the matched part. */
+/**
+ * Maps patterns in gRPC's error messages to explanations. The first match wins, and `$&` stands for the matched text.
+ */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED|ENOENT/, "connection refused. Check that the member is running, and check --endpoints."],
   [/ENOTFOUND|Name resolution failed/, "the host name does not resolve. Check --endpoints."],
@@ -38,7 +40,10 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/Connection dropped|ECONNRESET|RST_STREAM/, "the connection was lost. Check that the member is running."],
 ];
 
-/** Runs requests on a client and closes it. A failed request becomes a CommandError: one line with the cause and the remedy. */
+/**
+ * Runs requests on a new client and then closes it. A failed request becomes a CommandError with a one-line cause and
+ * remedy.
+ */
 export async function withClient<T>(options: ClientOptions, use: (client: Client) => Promise<T>): Promise<T> {
   const client = new Client(options);
   try {
@@ -57,7 +62,7 @@ export async function withClient<T>(options: ClientOptions, use: (client: Client
   }
 }
 
-/** Whether a command failed because a request timed out. A write may then still take effect. */
+/** Checks whether a command failed because a request timed out. A write may then still take effect. */
 export function isTimeout(error: unknown): boolean {
   if (error instanceof CommandError) return isTimeout(error.cause);
   return (
@@ -73,11 +78,14 @@ function explainFailure(message: string): string {
   return message;
 }
 
-/** A timeout does not say why, so this asks the members. It does not log in, because a login needs a leader. */
+/**
+ * Queries the members to explain a timeout, because the error itself has no cause. It does not log in, because a login
+ * needs a leader.
+ */
 async function diagnoseTimeout({ endpoints, tls }: ClientOptions): Promise<string> {
   const hasLeader = async (endpoint: string): Promise<boolean | undefined> => {
     const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
-    // A member without a leader refuses this call before it checks the caller.
+    // A member without a leader rejects this call before it authenticates the caller.
     const options = { timeoutMs: DIAGNOSIS_TIMEOUT_MS, metadata: { hasleader: "true" } };
     try {
       await client.maintenance.status({}, options);

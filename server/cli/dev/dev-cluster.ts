@@ -13,14 +13,14 @@ import { DEV_FOLDER_PREFIX } from "./exit-with-parent.ts";
 
 const PORT_STEP = 10;
 
-/** What `kvorum dev` was asked for. */
+/** The options of `kvorum dev`. */
 export interface DevOptions {
   readonly count: number;
   readonly firstPort: number;
   readonly isCheck: boolean;
 }
 
-/** Runs the members until a signal comes or all have exited, then removes their data. */
+/** Runs the members until a signal arrives or all have exited, then removes their data. */
 export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): Promise<void> {
   const ports = Array.from({ length: count }, (_, index) => firstPort + PORT_STEP * index);
   for (const port of ports.flatMap((client) => [client, client + 1])) await requireFreePort(port);
@@ -29,7 +29,7 @@ export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): 
     client: loopbackUrl(port),
     peer: loopbackUrl(port + 1),
   }));
-  // The handlers stay: npm forwards Ctrl-C, so a second signal can arrive during the clean-up.
+  // The handlers stay installed, because npm forwards Ctrl-C and a second signal can arrive during cleanup.
   const signalled = new Promise<void>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => resolve());
     process.on("SIGHUP", () => isUnderNohup() || resolve());
@@ -98,7 +98,10 @@ async function checkMembers(members: readonly DevMember[]): Promise<void> {
   print("1 passed, 0 failed");
 }
 
-/** Without this check, another server on the port would answer the readiness probe and receive the user's writes. */
+/**
+ * Throws if the port is in use. Without this check, another server on the port would respond to the readiness probe and
+ * receive the user's writes.
+ */
 async function requireFreePort(port: number): Promise<void> {
   const server = createServer().listen(port, "127.0.0.1");
   try {

@@ -20,7 +20,7 @@ export interface MemberAddress {
   readonly peer: string;
 }
 
-/** The process of one member of `kvorum dev`. Its data dir and log are in the cluster's folder. */
+/** The process of one member of `kvorum dev`. Its data directory and log are in the cluster's directory. */
 export class DevMember {
   readonly address: MemberAddress;
   readonly log: string;
@@ -38,7 +38,8 @@ export class DevMember {
       "initial-cluster": all.map(({ name, peer }) => `${name}=${peer}`).join(","),
     };
     const env: NodeJS.ProcessEnv = { ...process.env, [DEV_FOLDER_VARIABLE]: folder };
-    // These variables describe another member. A config file or WAL folder would put this one on that member's data.
+    // Inherited values of these variables belong to another member. An inherited config file or WAL directory would
+    // make this member use that member's data.
     for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[flagVariableName(flag)];
     this.address = address;
     this.log = join(folder, `${address.name}.log`);
@@ -67,7 +68,7 @@ export class DevMember {
     throw this.#startupError(`was not ready within ${String(START_TIMEOUT_MS / 1000)} s`);
   }
 
-  /** The data is about to be removed, so a graceful shutdown would save nothing. */
+  /** Kills the process. The data is about to be removed, so a graceful shutdown would save nothing. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }

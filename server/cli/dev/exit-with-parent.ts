@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { basename } from "node:path";
 
-/** `kvorum dev` sets this variable for its members, to the cluster's folder. */
+/** The environment variable in which `kvorum dev` passes the cluster's directory to its members. */
 export const DEV_FOLDER_VARIABLE = "KVORUM_DEV_FOLDER";
 export const DEV_FOLDER_PREFIX = "kvorum-cluster-";
 

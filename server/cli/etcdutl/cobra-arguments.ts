@@ -1,6 +1,9 @@
 import { CommandError } from "../command-error.ts";
 
-/** The one argument that a command takes; the other commands of etcdutl count theirs in words of their own. */
+/**
+ * Returns a command's single argument, or throws cobra's standard error. etcdutl's other commands have their own
+ * wording for this error.
+ */
 export function requireOneArgument(args: readonly string[]): string {
   const [argument] = args;
   if (argument === undefined || args.length > 1) {
@@ -9,7 +12,10 @@ export function requireOneArgument(args: readonly string[]): string {
   return argument;
 }
 
-/** The flags that have to be given, by their names in `Flags`; all that are missing are named at once, as etcd's tools do. */
+/**
+ * Returns the flags after checking that the required ones are set. `required` maps each property to its flag name. As
+ * in etcd's tools, the error lists all missing flags at once.
+ */
 export function requireFlags<Name extends string>(
   flags: Readonly<Partial<Record<NoInfer<Name>, string>>>,
   required: Readonly<Record<Name, string>>,

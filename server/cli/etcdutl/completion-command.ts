@@ -17,7 +17,7 @@ const SHELLS: Readonly<Record<string, (name: string, completions: readonly Compl
   powershell: powershellCompletion,
 };
 
-/** `etcdutl completion`: what lets a shell complete this tool's commands and flags. */
+/** Adds `etcdutl completion`, which prints a shell completion script for the tool's commands and flags. */
 export function addCompletionCommand(program: Command): void {
   subcommand(program, "completion")
     .description("print a completion script")
@@ -40,7 +40,7 @@ export function addCompletionCommand(program: Command): void {
     });
 }
 
-/** What may follow the tool's name and each of its commands. */
+/** Returns the completions for a command and, recursively, for its subcommands. */
 export function collectCompletions(command: Command, path: readonly string[]): readonly Completion[] {
   const current: Completion = {
     path,

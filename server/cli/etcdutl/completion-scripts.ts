@@ -1,13 +1,13 @@
-/** What may follow a command: its subcommands, its flags, and arguments of which there are only some. */
+/** The words that may follow a command: its subcommands, its flags, and its arguments if they come from a fixed set. */
 export interface Completion {
-  /** Names from the tool's on, without it. */
+  /** The names of the subcommands that lead to this command, without the tool's name. */
   readonly path: readonly string[];
   readonly commands: readonly { readonly name: string; readonly description: string }[];
   readonly flags: readonly { readonly name: string; readonly description: string; readonly takesValue: boolean }[];
   readonly arguments: readonly string[];
 }
 
-/** For bash: words by the command typed so far, files where none fits. */
+/** Generates the bash script. It completes words for the command typed so far, and falls back to file names. */
 export function bashCompletion(tool: string, completions: readonly Completion[]): string {
   const known = completions.filter(({ path }) => path.length > 0).map(({ path }) => `"${pathText(path)}"`);
   const cases = completions.map(
@@ -30,14 +30,14 @@ complete -o default -F _${tool} ${tool}
 `;
 }
 
-/** For zsh, which can run what is made for bash. */
+/** Generates the zsh script, which runs the bash script through bashcompinit. */
 export function zshCompletion(tool: string, completions: readonly Completion[]): string {
   return `#compdef ${tool}
 autoload -U +X bashcompinit && bashcompinit
 ${bashCompletion(tool, completions)}`;
 }
 
-/** For fish. */
+/** Generates the fish script. */
 export function fishCompletion(tool: string, completions: readonly Completion[]): string {
   const lines = completions.flatMap((completion) => {
     const condition = fishCondition(completion, completions);
@@ -52,7 +52,10 @@ export function fishCompletion(tool: string, completions: readonly Completion[])
   return `# fish completion for ${tool}\n${lines.join("\n")}\n`;
 }
 
-/** After its own names, and before those of a command below it. */
+/**
+ * Returns a fish condition that holds once the command's path has been typed, and until one of its subcommands has
+ * been.
+ */
 function fishCondition({ path, commands }: Completion, all: readonly Completion[]): string {
   const ancestorConditions = path.map((name) => `__fish_seen_subcommand_from ${name}`);
   const subcommands = commands.map(({ name }) => name);
@@ -64,7 +67,7 @@ function fishCondition({ path, commands }: Completion, all: readonly Completion[
   return conditions.join("; and ");
 }
 
-/** For PowerShell. */
+/** Generates the PowerShell script. */
 export function powershellCompletion(tool: string, completions: readonly Completion[]): string {
   const cases = completions.map(
     (completion) =>
@@ -95,7 +98,10 @@ function candidateWords({ commands, flags, arguments: values }: Completion): rea
   return [...commands.map(({ name }) => name), ...values, ...flags.map(({ name }) => name)];
 }
 
-/** All three shells take single quotes around a text; ours hold none that would end them. */
+/**
+ * Wraps text in single quotes, which all three shells accept. It removes single quotes from the text, because they
+ * would end the string.
+ */
 function singleQuote(text: string): string {
   return `'${text.replaceAll("'", "")}'`;
 }

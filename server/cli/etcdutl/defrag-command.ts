@@ -7,7 +7,7 @@ import { lockWaitMs } from "./lock-wait.ts";
 import { withStoppedMember } from "./stopped-member.ts";
 import { toolLog } from "../io/tool-log.ts";
 
-/** `etcdutl defrag`: gives the space of deleted rows back while the member is stopped. */
+/** Adds `etcdutl defrag`, which frees the space of deleted rows while the member is stopped. */
 export function addDefragCommand(program: Command): void {
   subcommand(program, "defrag")
     .description("free the disk space of deleted data in a stopped member's data directory")
@@ -38,7 +38,7 @@ async function defragment(dataDir: string, waitMs: number): Promise<void> {
     const startMs = performance.now();
     const before = await store.sizeOnDisk();
     toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": before });
-    // Without the size that was written down, the next start counts the rows that there are.
+    // Delete the stored database size, so that the next start recomputes it from the remaining rows.
     await store.write([{ key: bucketKey(PRIVATE, PRIVATE_ROWS.dbSize), value: undefined }], { sync: true });
     await store.compact(ALL_BUCKETS);
     const after = await store.sizeOnDisk();

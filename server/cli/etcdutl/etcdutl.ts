@@ -18,13 +18,13 @@ import { statusResult } from "./snapshot-status-output.ts";
 
 const SWITCHES = ["skip-hash-check", "mark-compacted", "force"];
 
-/** The `etcdutl` command: etcd's tool for snapshot files, over Kvorum's data dirs. */
+/** Runs `etcdutl`, the equivalent of etcd's tool for snapshot files, which here works on Kvorum's data directories. */
 export async function etcdutlMain(args: readonly string[]): Promise<void> {
   const program = etcdutlCommand().hook("preAction", () => requireUtf8(rawArguments(args), "ETCD_"));
   await runTool(program, normalizeBooleanFlags(expandCommandNames(program, args), SWITCHES));
 }
 
-/** All of its commands. */
+/** Builds the `etcdutl` command with all its subcommands. */
 export function etcdutlCommand(): Command {
   const program = toolCommand("etcdutl")
     .description("Inspects and modifies snapshot files and the data directories of stopped members.")
@@ -80,7 +80,9 @@ trailing SHA-256.`,
     });
 }
 
-/** The status of a file; whatever is wrong with it is an outcome that `explain` knows. */
+/**
+ * Reads the status of a snapshot file. Any problem with the file is thrown as an error that `explainError` recognizes.
+ */
 export async function readStatus(path: string): ReturnType<typeof snapshotStatus> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);
   const file = await nodeDisk.open(path, "read");

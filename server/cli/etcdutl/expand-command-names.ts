@@ -1,9 +1,12 @@
 import type { Command } from "commander";
 
-/** Flags of the whole tool that take a value, which must not be read as a command's name. */
+/** Global flags that take a value. That value must not be mistaken for a command name. */
 const VALUE_FLAGS = new Set(["-w", "--write-out", "--timeout"]);
 
-/** What etcd's tools take for a command: `help x` for `x --help`, and a beginning of a name that only one has. */
+/**
+ * Expands the shorthands that etcd's tools accept. `help x` becomes `x --help`, and an unambiguous prefix becomes the
+ * full command name.
+ */
 export function expandCommandNames(program: Command, args: readonly string[]): readonly string[] {
   const words = [...args];
   let parent: Command | undefined = program;

@@ -15,14 +15,15 @@ import { readDatabase } from "../../snapshot/snapshot-file.ts";
 import { CommandError } from "../command-error.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 
-/** The buckets that say what the key space is; leases come before the rows that say which keys have one. */
+/** The buckets that define the key space. The leases are needed because the loader attaches keys to them. */
 const LOADED_BUCKETS: readonly Bucket[] = ["key", "lease", "meta"];
-/** Rows of a store that are hashed in one go. */
+/** The size of one batch of rows that is read from a store and hashed. */
 const SLICE_BYTES = 1024 * 1024;
 
 /**
- * HashKV at a revision (0: the last one) of a snapshot file, of etcd's or ours, or of a stopped member's data dir: the
- * number that the members' HashKV call gives. Holds the index of all keys in memory, as a member does.
+ * Computes the HashKV of a snapshot file, from etcd or Kvorum, or of a stopped member's data directory. The result is
+ * the same as that of a member's HashKV call. Revision 0 means the latest revision. Like a member, this holds the index
+ * of all keys in memory.
  */
 export async function hashKvOfFile(path: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);
@@ -79,7 +80,7 @@ function isLoaded(bucket: string): bucket is Bucket {
   return (LOADED_BUCKETS as readonly string[]).includes(bucket);
 }
 
-/** A machine that only reads. */
+/** Creates an empty state machine that is used only for reading. */
 function emptyMachine(): StateMachine {
   return new StateMachine({
     memberId: 0n,
@@ -94,7 +95,7 @@ function emptyMachine(): StateMachine {
 function hasherAt({ mvcc }: StateMachine, revision: Revision): HashKv {
   try {
     const { compactRevision } = mvcc;
-    // A revision below 0 is before all rows: etcdutl takes it and hashes none.
+    // A negative revision precedes all rows. etcd's etcdutl accepts it and hashes no rows.
     if (revision < 0) return new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
     const point = mvcc.hashPoint(revision);
     return new HashKv({ ...point, keep: runToCompletion(mvcc.buildKeepSet(point)) });

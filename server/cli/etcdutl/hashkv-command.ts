@@ -8,7 +8,7 @@ import { hashKvOfFile } from "./hash-kv-of-file.ts";
 import { lockWaitMs } from "./lock-wait.ts";
 import { resultPrinter, type PrintableResult } from "./result-printer.ts";
 
-/** `etcdutl hashkv`: the hash by which members are compared, of a file. */
+/** Adds `etcdutl hashkv`, which computes a file's HashKV, the hash that is used to compare members. */
 export function addHashKvCommand(program: Command): void {
   subcommand(program, "hashkv")
     .description("print the hash of the key history in a snapshot file")
@@ -48,7 +48,10 @@ function hashResult({ hash, revision, compactRevision }: HashKvResult): Printabl
   };
 }
 
-/** Go's words for what is no int64; beyond 2^53 there are no revisions. */
+/**
+ * Parses --rev, with Go's error messages for an invalid int64. It rejects values of 2^53 and above, which no revision
+ * reaches.
+ */
 function parseRevision(text: string): Revision {
   const fail = (reason: string): never => {
     const value = JSON.stringify(text);

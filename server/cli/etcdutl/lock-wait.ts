@@ -2,7 +2,10 @@ import type { Command } from "commander";
 import { parseDuration } from "../../config/values/duration.ts";
 import { CommandError } from "../command-error.ts";
 
-/** How long a command of etcdutl waits for the lock of a data dir: its --timeout, where 0 is for ever. */
+/**
+ * Returns how long an etcdutl command waits for the lock on a data directory. The value comes from --timeout, where 0
+ * means forever.
+ */
 export function lockWaitMs(command: Command): number {
   const { timeout }: { timeout: string } = command.optsWithGlobals();
   const duration = parseDuration(timeout);

@@ -14,7 +14,10 @@ interface MigrateFlags {
   readonly force?: boolean;
 }
 
-/** `etcdutl migrate`: changes which release's snapshots a member's data stand for. */
+/**
+ * Adds `etcdutl migrate`, which changes the storage version of a member's data. That version records which etcd release
+ * can read the member's snapshots.
+ */
 export function addMigrateCommand(program: Command): void {
   subcommand(program, "migrate")
     .description("change the storage version of a stopped member's data")

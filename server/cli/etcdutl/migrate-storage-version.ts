@@ -25,11 +25,14 @@ export interface Migration {
   readonly dataDir: string;
   readonly target: MinorVersion;
   readonly isForced: boolean;
-  /** For a member that still runs. */
+  /** How long to wait for a running member to stop. */
   readonly waitMs: number;
 }
 
-/** Brings the storage version of a stopped member's data to the target, by the steps that etcd knows. */
+/**
+ * Migrates the storage version of a stopped member's data to the target. Unless forced, it allows only the migrations
+ * that etcd supports.
+ */
 export async function migrateStorageVersion({ dataDir, target, isForced, waitMs }: Migration): Promise<void> {
   await withStoppedMember(dataDir, { waitMs, advice: "stop the member first" }, async ({ folder, store }) => {
     const current = await detectVersion(store);
@@ -55,7 +58,10 @@ export async function migrateStorageVersion({ dataDir, target, isForced, waitMs 
   });
 }
 
-/** The version that the rows say; 3.5 said none, but wrote the term, and what is older cannot be told. */
+/**
+ * Reads the storage version from the store. etcd 3.5 stored no version, but did store the term. Without a term, the
+ * data is older and its version cannot be determined.
+ */
 async function detectVersion(store: Store): Promise<MinorVersion> {
   const [stored, term] = await store.getMany([META.storageVersion, META.term].map((row) => bucketKey("meta", row)));
   if (stored !== undefined) {

@@ -34,7 +34,7 @@ interface RestoreFlags {
   readonly initialMemoryMapSize: string;
 }
 
-/** `etcdutl snapshot restore`, with etcd's flags. */
+/** Adds `etcdutl snapshot restore`, with etcd's flags. */
 export function addRestoreCommand(snapshot: Command): void {
   subcommand(snapshot, "restore")
     .description("create the data directory for a member of a new cluster from a snapshot file")
@@ -110,7 +110,8 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
     await withStoppedMember(file, { waitMs, advice }, ({ store }) => restoreStore(target, store, file));
     toolLog("warn", STORE_ONLY_WARNING, { path: file });
   } else {
-    // So that the reason is said in etcd's words: it looks for the hash before it looks at anything else.
+    // etcd seeks to the trailing hash before it checks anything else. Report the same error for a file that is too
+    // short.
     if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
     await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false });
   }
@@ -126,7 +127,7 @@ async function openLoggedStore(folder: string): Promise<Store> {
   return meteredStore(await openLeveldownStore(folder), (operation, bytes) => logs[operation](bytes));
 }
 
-/** Who the cluster's members are now, as etcd tells it. */
+/** Logs the members of the new cluster, as etcd does. */
 function logMembers(cluster: InitialCluster): void {
   const { clusterId, peers } = newClusterIdentity(cluster);
   for (const { id, peerUrls, isLearner } of peers) {

@@ -1,12 +1,12 @@
 import { CommandError, ExitCode } from "../command-error.ts";
 
-/** One result of etcdutl, in all the ways in which it may be shown. */
+/** The result of an etcdutl command, with the data for each output format. */
 export interface PrintableResult {
-  /** What `-w json` prints. */
+  /** The object that `-w json` prints. */
   readonly json: Readonly<Record<string, string | number>>;
-  /** What `-w fields` prints: a label and a value a line. */
+  /** The lines that `-w fields` prints, each with a label and a value. */
   readonly fields: readonly (readonly [label: string, value: string | number])[];
-  /** What the simple form and the table print: a heading and a text a column. */
+  /** The columns that `-w simple` and `-w table` print, each with a heading and a value. */
   readonly columns: readonly (readonly [heading: string, text: string])[];
 }
 
@@ -17,7 +17,10 @@ const PRINTERS: Readonly<Record<string, (result: PrintableResult) => string>> = 
   fields: ({ fields }) => fields.map(([label, value]) => `${JSON.stringify(label)} : ${value}\n`).join(""),
 };
 
-/** The printer of a format; unknown ones, and protobuf, which no message stands for, are refused. */
+/**
+ * Returns the printer for a format. Throws for an unknown format, and for protobuf, because these results have no
+ * protobuf message.
+ */
 export function resultPrinter(format: string): (result: PrintableResult) => string {
   const printer = Object.hasOwn(PRINTERS, format) ? PRINTERS[format] : undefined;
   if (printer !== undefined) return printer;
@@ -25,7 +28,7 @@ export function resultPrinter(format: string): (result: PrintableResult) => stri
   throw new CommandError(reason, ExitCode.unsupportedOutput);
 }
 
-/** Headings are centered, values end at the right. */
+/** Renders a table with centered headings and right-aligned values. */
 function formatTable(columns: PrintableResult["columns"]): string {
   const widths = columns.map(([heading, text]) => Math.max(heading.length, text.length));
   const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+\n`;

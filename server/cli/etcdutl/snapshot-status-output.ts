@@ -1,7 +1,7 @@
 import type { SnapshotStatus } from "../../snapshot/snapshot-file.ts";
 import type { PrintableResult } from "./result-printer.ts";
 
-/** A status as etcdutl shows it. */
+/** Converts a snapshot's status into the output of `etcdutl snapshot status`. */
 export function statusResult({ hash, revision, totalKey, totalSize, version }: SnapshotStatus): PrintableResult {
   return {
     json: { hash, revision, totalKey, totalSize, version },
@@ -24,7 +24,10 @@ export function statusResult({ hash, revision, totalKey, totalSize, version }: S
 
 const UNITS = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 
-/** Bytes in the largest decimal unit that leaves at least one, with a decimal below ten. */
+/**
+ * Formats a size in the largest decimal unit in which it is at least 1. Values below 10 get one decimal place, unless
+ * the unit is bytes.
+ */
 export function humanBytes(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
   const power = Math.floor(Math.log(bytes) / Math.log(1000));

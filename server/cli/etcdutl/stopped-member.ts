@@ -9,25 +9,25 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { pause } from "../../ports/pause.ts";
 import { CommandError } from "../command-error.ts";
 
-/** What there is of a member that does not run. */
+/** The data directory and open store of a stopped member. */
 export interface StoppedMember {
   readonly folder: DataFolder;
   readonly store: Store;
 }
 
-/** What to do about a member that runs. */
+/** How to handle a data directory that a running member has locked. */
 export interface LockWaitOptions {
-  /** How long its end is waited for. */
+  /** How long to wait for the member to stop. */
   readonly waitMs: number;
-  /** The advice after that. */
+  /** The advice to include in the error if the wait times out. */
   readonly advice: string;
 }
 
 const RETRY_MS = 50;
 
 /**
- * Works on the data dir of a member that is stopped, under the lock that a member holds while it runs: so neither can
- * begin while the other is there.
+ * Runs `work` on the data directory of a stopped member. It holds the same lock as a running member, so a member and a
+ * command never use the directory at the same time.
  */
 export async function withStoppedMember<T>(
   dataDir: string,
@@ -38,7 +38,8 @@ export async function withStoppedMember<T>(
   await requireKvorumDataDir(folder);
   const lock = await acquireLock(folder, lockWait);
   try {
-    // The store is usable even if etcd has written beside it, and restoring from it is the remedy for that.
+    // The store is usable even if etcd has written to the same directory. Restoring from the store is the remedy for
+    // that case.
     await checkFormat(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
@@ -56,7 +57,7 @@ export async function withStoppedMember<T>(
   }
 }
 
-/** Whether a command was given a data dir in the place of a file. */
+/** Checks whether a path is a directory, which means that the command received a data directory instead of a file. */
 export async function isFolder(path: string): Promise<boolean> {
   return nodeDisk.list(path).then(
     () => true,
@@ -64,7 +65,10 @@ export async function isFolder(path: string): Promise<boolean> {
   );
 }
 
-/** What is not there must not be made, and what etcd wrote cannot be read. */
+/**
+ * Throws unless the directory contains Kvorum's data. A command must not create a missing data directory, and cannot
+ * read one that etcd wrote.
+ */
 async function requireKvorumDataDir(folder: DataFolder): Promise<void> {
   const { root, member } = folder;
   const format = join(member, "format");

@@ -7,7 +7,10 @@ import { standardStream } from "../../observability/standard-stream.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { CommandError } from "../command-error.ts";
 
-/** The log as configured. Throws with the file that cannot be written. */
+/**
+ * Creates a member's logger from its configuration. If a log file cannot be written, throws an error that names the
+ * file.
+ */
 export function createMemberLogger({
   logLevel,
   logFormat,

@@ -5,7 +5,9 @@ import { readFileSync } from "node:fs";
 // become the same text. This module gets the original bytes back from the kernel.
 
 const REPLACEMENT = "\ufffd";
-/** A byte from 0x80 on travels through the argument parser as the lone surrogate with this offset. */
+/**
+ * To pass through the argument parser, a byte of 0x80 or above is encoded as a lone surrogate by adding this offset.
+ */
 const ESCAPE_OFFSET = 0xdc00;
 
 /**
@@ -19,14 +21,17 @@ export function rawArguments(args: readonly string[]): readonly string[] {
   return args.map((arg, index) => preserveBytes(arg, raw[index]));
 }
 
-/** The bytes that the user typed; undefined if they cannot be known. */
+/** Returns the bytes that the user typed, or undefined if they cannot be recovered. */
 export function argumentBytes(arg: string): Uint8Array | undefined {
   if (arg.isWellFormed()) return Buffer.from(arg);
   if (arg.includes(String.fromCharCode(ESCAPE_OFFSET))) return undefined;
   return Uint8Array.from({ length: arg.length }, (_, index) => arg.charCodeAt(index) & 0xff);
 }
 
-/** Explains why one of these arguments, or a variable with this prefix, cannot serve as text. Undefined if all can. */
+/**
+ * Returns an error message if one of these arguments, or an environment variable with this prefix, is not valid UTF-8.
+ * Otherwise returns undefined.
+ */
 export function validateUtf8Arguments(args: readonly string[], variablePrefix: string): string | undefined {
   const arg = args.find((text) => !text.isWellFormed());
   const subject =
@@ -52,7 +57,7 @@ function preserveBytes(text: string, raw: Buffer | undefined): string {
   return text.replaceAll(REPLACEMENT, String.fromCharCode(ESCAPE_OFFSET));
 }
 
-/** The strings of a file in /proc that ends each with a zero byte. There are none on a system without /proc. */
+/** Reads the NUL-terminated strings of a file in /proc/self. Returns an empty list on a system without /proc. */
 function readProcStrings(file: "cmdline" | "environ"): readonly Buffer[] {
   try {
     const strings = readFileSync(`/proc/self/${file}`, "latin1").split("\0").slice(0, -1);

@@ -3,10 +3,13 @@ import { CommandError, ExitCode } from "../command-error.ts";
 
 const STDOUT = 1;
 const CHUNK_BYTES = 64 * 1024;
-/** How long to wait before a pipe that is full is tried again. */
+/** How long to wait before retrying a write to a full pipe. */
 const FULL_PIPE_WAIT_MS = 1;
 
-/** Standard output for much data: written synchronously, so that a slow reader holds us back instead of filling memory. */
+/**
+ * Buffered standard output for large amounts of data. Writes are synchronous, so that a slow reader blocks this process
+ * instead of filling its memory.
+ */
 export class StandardOutput {
   #chunk = Buffer.allocUnsafe(CHUNK_BYTES);
   #length = 0;

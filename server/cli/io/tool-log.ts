@@ -1,6 +1,9 @@
 import type { Logger } from "../../ports/logger.ts";
 
-/** Writes a line to standard error in the form that etcd's tools log in; standard output is for results. */
+/**
+ * Writes a log line in the format of etcd's tools. It goes to standard error, because standard output is reserved for
+ * results.
+ */
 export function toolLog(
   level: "info" | "warn" | "error",
   message: string,
@@ -10,7 +13,7 @@ export function toolLog(
   process.stderr.write(`${time}\t${level}\t${message}\t${JSON.stringify(fields)}\n`);
 }
 
-/** The same for what wants a logger. */
+/** A `Logger` that writes through `toolLog` and drops debug messages. */
 export const toolLogger: Logger = {
   debug: () => undefined,
   info: (message, fields = {}) => toolLog("info", message, fields),

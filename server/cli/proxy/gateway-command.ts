@@ -20,7 +20,7 @@ import type { FlagValues } from "./proxy-arguments.ts";
 import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
 import { onShutdownSignal } from "../../main/signals.ts";
 
-/** `etcd gateway`: passes TCP connections on to the members of a cluster. */
+/** Runs `etcd gateway`, which forwards TCP connections to the members of a cluster. */
 export async function gatewayMain(args: readonly string[]): Promise<void> {
   await proxyMain(GATEWAY, args, start);
 }
@@ -57,7 +57,10 @@ async function start(flags: FlagValues): Promise<void> {
   await notifyReady(logger);
 }
 
-/** What DNS knows of the cluster; nothing where it is not asked. Both commands use it. */
+/**
+ * Looks up the cluster's endpoints in DNS. Returns an empty list if --discovery-srv is not set. The gRPC proxy uses
+ * this too.
+ */
 export async function discoverSrvEndpoints(
   flags: FlagValues,
   logger: Logger,
@@ -80,7 +83,7 @@ export async function discoverSrvEndpoints(
   }
 }
 
-/** Endpoints as they are given, without the scheme that some have. */
+/** Parses endpoints into hosts and ports, ignoring any scheme. */
 function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
   return endpoints.map((endpoint) => {
     const hostAndPort = /^[a-z]+:\/\/([^/]+)/i.exec(endpoint)?.[1] ?? endpoint;
@@ -102,7 +105,7 @@ function parseListenAddress(text: string): ListenAddress {
   return { ...address, text };
 }
 
-/** A gateway that is its own endpoint would go round in circles. */
+/** Rejects an endpoint that resolves to the gateway's own address, because connections to it would loop forever. */
 async function refuseLoops(remotes: readonly Remote[], listen: ListenAddress): Promise<void> {
   const listenIps = new Set(await resolveHost(listen.host, `failed to resolve listen host: ${listen.host}`));
   for (const { host, port } of remotes) {

@@ -1,7 +1,7 @@
 import type { Option } from "../../config/flags/option.ts";
 import type { ProxyCommand } from "./proxy-arguments.ts";
 
-/** Where clients are, if nothing else is said; both commands have it. */
+/** The flag for the address on which to listen for clients. The gateway and the gRPC proxy share it. */
 export const LISTEN_ADDRESS: Option = {
   name: "listen-addr",
   kind: "string",
@@ -10,7 +10,7 @@ export const LISTEN_ADDRESS: Option = {
   status: "works",
 };
 
-/** How both commands find the cluster without being told its endpoints. */
+/** The flags for finding the cluster's endpoints. The gateway and the gRPC proxy share them. */
 export const DISCOVERY_OPTIONS: readonly Option[] = [
   {
     name: "discovery-srv-name",

@@ -27,10 +27,13 @@ import type { FlagValues } from "./proxy-arguments.ts";
 import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
 import { onShutdownSignal } from "../../main/signals.ts";
 
-/** What grpc-go's servers take at most, which etcd leaves as it is. */
+/** The default receive limit of grpc-go's servers, which etcd's proxy does not change. */
 const MAX_RECEIVE_BYTES = 4 * 1024 * 1024;
 
-/** `etcd grpc-proxy`: serves the client API in front of a cluster, with fewer watches and reads behind it. */
+/**
+ * Runs `etcd grpc-proxy`, which serves the client API in front of a cluster and reduces the watches and reads that
+ * reach it.
+ */
 export async function grpcProxyMain(args: readonly string[]): Promise<void> {
   await proxyMain(GRPC_PROXY, args, start);
 }
@@ -77,7 +80,7 @@ async function createUpstream(flags: FlagValues, tls: UpstreamTls | undefined, l
   if (endpoints.length === 0) throw new ProxyStartupError("etcdclient: no available endpoints");
   const upstream = new Upstream(endpoints, {
     tls,
-    // As in etcd, what is not above zero leaves the limit out.
+    // As in etcd, a value of zero or less disables the limit.
     maxSendBytes: flags.number("max-send-bytes") > 0 ? flags.number("max-send-bytes") : -1,
     maxReceiveBytes: flags.number("max-recv-bytes") > 0 ? flags.number("max-recv-bytes") : -1,
     keepaliveTimeMs: flags.number("dial-keepalive-time"),
@@ -146,7 +149,7 @@ function logCall(logger: Logger, { service, name, kind }: BoundMethod, code: num
   });
 }
 
-/** A connection to itself, for its health as clients would find it. */
+/** Creates a connection from the proxy to its own advertised URL, to check its health as clients see it. */
 function createSelfConnection(flags: FlagValues, tls: UpstreamTls | undefined): Upstream | undefined {
   const advertised = flags.optionalText("advertise-client-url");
   return advertised === undefined ? undefined : new Upstream([advertised], { tls });

@@ -14,7 +14,7 @@ function durationOption(name: string, defaultValue: string, defaultShown: string
   return { name, kind: "duration", default: defaultValue, defaultShown, help, status: "works" };
 }
 
-/** How the proxy meets the cluster. */
+/** Flags for the proxy's connections to the cluster. */
 const UPSTREAM_OPTIONS: readonly Option[] = [
   stringOption("discovery-srv", "domain name to query for SRV records describing cluster endpoints"),
   ...DISCOVERY_OPTIONS,
@@ -55,7 +55,7 @@ const UPSTREAM_OPTIONS: readonly Option[] = [
   ),
 ];
 
-/** How clients meet the proxy. */
+/** Flags for clients' connections to the proxy. */
 const LISTENER_OPTIONS: readonly Option[] = [
   LISTEN_ADDRESS,
   stringOption("metrics-addr", "listen for endpoint /metrics requests on an additional interface"),
@@ -115,7 +115,7 @@ const LISTENER_OPTIONS: readonly Option[] = [
   ),
 ];
 
-/** What clients see through it, and what else it does. */
+/** Flags for registration, key namespacing, experimental features and debugging. */
 const FEATURE_OPTIONS: readonly Option[] = [
   stringOption(
     "advertise-client-url",

@@ -13,21 +13,21 @@ import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
-/** What a port serves once there is something to serve. */
+/** The services that a port serves once they are ready. */
 export interface ProxyPortServices {
-  /** Undefined: plain HTTP alone. */
+  /** Undefined if the port serves only HTTP and no gRPC. */
   readonly grpc: GrpcServer | undefined;
   readonly http: HttpResponder;
 }
 
-/** A port that is bound; connections wait until `serve`. */
+/** A bound port. Its connections wait until `serve` is called. */
 export interface ProxyPort {
   serve(services: ProxyPortServices): void;
-  /** Accepts no more and cuts all connections. */
+  /** Stops accepting connections and closes the open ones. */
   close(): void;
 }
 
-/** Who is told of what happens on a port. */
+/** The logger and the guard to which a port reports problems. */
 interface PortDependencies {
   readonly logger: Logger;
   readonly guard: ClientGuard;
@@ -44,7 +44,7 @@ export function bindClients(
   return bind(listenTarget(target), address, tls, dependencies);
 }
 
-/** Binds a URL for health and metrics alone. */
+/** Binds a URL that serves only health and metrics. */
 export function bindMetrics(
   text: string,
   tls: ListenerTls | undefined,
@@ -69,7 +69,7 @@ async function bind(
   const dispatch = (socket: Socket, protocol: "http1" | "http2"): void => {
     void started.promise.then((serve) => serve(socket, protocol));
   };
-  // Each of its clients' connections may lead to another one behind it.
+  // Use half of the limit, because each client connection may need another connection to the cluster.
   const limiter = new ConnectionLimiter(Math.floor(computeMaxConnections(openFilesMax()).clientConnections / 2), () => {
     logger.warn("too many client connections; refusing new ones", { limit: limiter.max });
   });

@@ -13,13 +13,13 @@ import type { UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
-/** TLS towards clients: the listening side, and how the proxy calls itself. */
+/** The client-facing TLS settings: those of the listener, and those for the proxy's connection to itself. */
 export interface ProxyServerTls {
   readonly server: ServerTls;
   readonly self: UpstreamTls;
 }
 
-/** Towards clients, as the flags say; undefined: none. */
+/** Loads the client-facing TLS settings from the flags. Returns undefined if TLS is disabled. */
 export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise<ProxyServerTls | undefined> {
   const files = await serverFiles(flags, logger);
   if (!files) return undefined;
@@ -36,13 +36,16 @@ export async function proxyServerTls(flags: FlagValues, logger: Logger): Promise
       cert: readFileSync(certFile),
       key: readFileSync(keyFile),
       ...(trustedCaFile !== undefined && { ca: readFileSync(trustedCaFile) }),
-      // Nobody vouches for a certificate that was made on the spot.
+      // No CA has signed a generated certificate, so it cannot be verified.
       isUnverified: flags.text("cert-file") === "",
     },
   }));
 }
 
-/** Towards the cluster; undefined: none, unless an endpoint is https. */
+/**
+ * Loads the TLS settings for connections to the cluster. Returns undefined if no TLS flag is set, and then only https
+ * endpoints use TLS.
+ */
 export function proxyClientTls(flags: FlagValues, logger: Logger): UpstreamTls | undefined {
   const [cert, key, ca] = [flags.optionalText("cert"), flags.optionalText("key"), flags.optionalText("cacert")];
   const isUnverified = flags.isSet("insecure-skip-tls-verify");
@@ -69,7 +72,10 @@ export function proxyClientTls(flags: FlagValues, logger: Logger): UpstreamTls |
   return tls;
 }
 
-/** The cluster would take the name for that of a user, and every client of the proxy would be that user. */
+/**
+ * Rejects a certificate that has a common name. The cluster would treat it as a user name, so every client of the proxy
+ * would act as that user.
+ */
 function refuseCommonName(certificate: Uint8Array, file: string): void {
   const subject = wrapFileErrors(() => new X509Certificate(certificate).subject) ?? "";
   const [, commonName] = /(?:^|\n)CN=(.+)/.exec(subject) ?? [];
@@ -90,7 +96,7 @@ async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles 
     return { certFile, keyFile, trustedCaFile, ...rules };
   }
   if (!flags.isSet("auto-tls")) return undefined;
-  // What makes certificates is as large as the rest of the proxy.
+  // Load the certificate generator on demand, because it is as large as the rest of the proxy.
   const { selfSigned } = await import("../../host/x509/self-signed.ts");
   const generated = await selfSigned({
     folder: join(flags.text("data-dir"), "fixtures", "proxy"),
@@ -112,7 +118,7 @@ function tlsInfo({ certFile = "", keyFile = "", trustedCaFile = "", crlFile = ""
   return `cert = ${certFile}, key = ${keyFile}, trusted-ca = ${trustedCaFile}, crl-file = ${crlFile}`;
 }
 
-/** What cannot be read is told in one line. */
+/** Runs `read`, and converts an error from reading or parsing a file into a one-line error for the user. */
 function wrapFileErrors<T>(read: () => T): T {
   try {
     return read();

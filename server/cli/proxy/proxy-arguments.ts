@@ -2,22 +2,22 @@ import { assert, must } from "../../base/assert.ts";
 import type { Option, OptionKind } from "../../config/flags/option.ts";
 import { parseOptionValue, type OptionValue, type ValueOfKind } from "../../config/flags/option-value.ts";
 
-/** A command of etcd that stands before a cluster: `etcd NAME start`. */
+/** The definition of an etcd command that runs in front of a cluster: `etcd NAME start`. */
 export interface ProxyCommand {
   readonly name: "gateway" | "grpc-proxy";
-  /** What `etcd NAME --help` says of it, and `etcd NAME start --help`. */
+  /** The first line of `etcd NAME --help`. `startTitle` is that of `etcd NAME start --help`. */
   readonly title: string;
   readonly startTitle: string;
   readonly options: readonly Option[];
 }
 
-/** What a command line asks for. */
+/** The result of parsing a command line: run with these flags, print help, or report an error. */
 export type ProxyArguments =
   | { readonly kind: "run"; readonly flags: FlagValues }
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "refused"; readonly message: string; readonly usage: string };
 
-/** The flags of a command with their values, given or default. */
+/** The values of a command's flags, including the defaults. */
 export class FlagValues {
   readonly #values: ReadonlyMap<string, OptionValue>;
 
@@ -31,7 +31,7 @@ export class FlagValues {
     return value;
   }
 
-  /** The text, if it is not empty. */
+  /** Returns a string flag, or undefined if it is empty. */
   optionalText(name: string): string | undefined {
     return this.text(name) || undefined;
   }
@@ -48,7 +48,7 @@ export class FlagValues {
     return value;
   }
 
-  /** Durations in milliseconds. */
+  /** Returns a numeric flag. Durations are in milliseconds. */
   number(name: string): number {
     const value = this.#get(name);
     assert(typeof value === "number", `--${name} is a number`);
@@ -61,8 +61,8 @@ export class FlagValues {
 }
 
 /**
- * Reads what follows `etcd NAME` as etcd's cobra does: flags may stand before `start` too, lists may be given in parts,
- * and whatever else is not `start` gets help.
+ * Parses the arguments after `etcd NAME` as cobra does in etcd. Flags may also precede `start`, and a repeated list
+ * flag accumulates its values. Without `start`, the result is the help text.
  */
 export function parseProxyArguments(command: ProxyCommand, args: readonly string[]): ProxyArguments {
   const options = new Map(command.options.map((option) => [option.name, option]));
@@ -127,7 +127,7 @@ function startHelp(command: ProxyCommand): string {
 }
 
 const KIND_LABELS: Readonly<Partial<Record<OptionKind, string>>> = { bool: "" };
-/** Defaults that go without saying. */
+/** The defaults that the help omits. */
 const ZERO_VALUES: ReadonlySet<string> = new Set(["", "0", "0s", "false"]);
 
 function usageText({ name, options }: ProxyCommand): string {

@@ -1,7 +1,9 @@
 import { tlsVersion } from "../../config/values/tls-version.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 
-/** Why the flags of `etcd grpc-proxy start` cannot go together, in etcd's words; undefined: they can. */
+/**
+ * Returns the first error in the flags of `etcd grpc-proxy start`, in etcd's wording, or undefined if they are valid.
+ */
 export function validateGrpcProxyFlags(flags: FlagValues): string | undefined {
   const prefix = flags.text("resolver-prefix");
   const ttl = flags.number("resolver-ttl");

@@ -12,7 +12,7 @@ import {
   type Entry,
 } from "../../proto/raft-message.ts";
 
-/** What an entry is called and what it says, for people: one word and one line of JSON. */
+/** Describes an entry for people, as a one-word type and one line of JSON. */
 export function describeEntry(entry: Entry): { readonly type: string; readonly json: string } {
   switch (entry.type) {
     case EntryType.Normal:
@@ -38,12 +38,12 @@ export function describeEntry(entry: Entry): { readonly type: string; readonly j
 }
 
 function describeRequest(data: Uint8Array | undefined): { readonly type: string; readonly json: string } {
-  // What a new leader begins its term with.
+  // A new leader begins its term with an empty entry.
   if (data === undefined || data.length === 0) return { type: "empty", json: "{}" };
   return { type: "request", json: JSON.stringify(decodeEntryRequest(data), jsonReplacer) };
 }
 
-/** Messages without what protobuf leaves out, byte strings as text where they are text. */
+/** Omits default values, as protobuf does, and shows byte strings as text if they are printable. */
 function jsonReplacer(key: string, value: unknown): unknown {
   if (key === "$typeName" || key === "$unknown") return undefined;
   if (value instanceof Uint8Array) return value.length === 0 ? undefined : bytesToJson(value);
@@ -58,7 +58,7 @@ interface Oneof {
   readonly value?: unknown;
 }
 
-/** A chosen field is told even if it is zero. */
+/** Shows the selected field of a oneof, even if its value is zero. */
 function oneofToJson({ case: name, value }: Oneof): unknown {
   if (name === undefined) return undefined;
   return { [name]: typeof value === "bigint" ? value.toString() : value };
@@ -74,7 +74,7 @@ function bytesToJson(bytes: Uint8Array): unknown {
   return { base64: Buffer.from(bytes).toString("base64") };
 }
 
-/** Which step of a membership change an entry is; two steps make a joint one. */
+/** Returns which step of a membership change an entry is. A joint change has two steps. */
 function changePhase({ transition, changes }: ConfChangeV2): string {
   if (changes.length === 0) return "leave-joint";
   return transition === ConfChangeTransition.Auto && changes.length === 1 ? "simple" : "enter-joint";
@@ -103,7 +103,10 @@ function transitionName(transition: ConfChangeTransition): string {
   return names[transition];
 }
 
-/** The context of a change is JSON itself, whose ids are beyond what JavaScript's numbers hold: shown as it is. */
+/**
+ * Returns the context of a change without parsing it. The context is JSON itself, but its IDs are too large for
+ * JavaScript's numbers.
+ */
 function contextToJson(context: Uint8Array | undefined): unknown {
   return context === undefined || context.length === 0 ? undefined : bytesToJson(context);
 }

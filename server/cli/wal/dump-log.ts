@@ -11,14 +11,14 @@ import { CommandError } from "../command-error.ts";
 import { describeEntry } from "./describe-entry.ts";
 import { StandardOutput } from "../io/standard-output.ts";
 
-/** How a log is shown: bytes for programs, lines for people. */
+/** The output format: binary requests for programs, or text lines for people. */
 export type DumpFormat = "requests" | "text";
 
-/** A running member may be in the middle of a write, or release a segment, while we read: then we read once more. */
+/** A read can fail because a running member is in the middle of a write or releases a segment, so it is retried. */
 const MAX_ATTEMPTS = 3;
 const RETRY_PAUSE_MS = 200;
 
-/** Writes the committed entries of a log to standard output. Nothing is changed, and no lock is taken. */
+/** Writes the committed entries of a log to standard output. It changes nothing and takes no lock. */
 export async function dumpLog(walFolder: string, format: DumpFormat): Promise<void> {
   const output = new StandardOutput();
   const printer = format === "text" ? textPrinter(output) : requestPrinter(output);
@@ -54,7 +54,7 @@ interface Printer {
   readonly uncommitted: (entry: Entry) => void;
 }
 
-/** Each request with its length as varint before it, and nothing else. */
+/** Returns a printer that writes only the requests, each preceded by its length as a varint. */
 function requestPrinter(output: StandardOutput): Printer {
   return {
     entry: ({ type, data }) => {

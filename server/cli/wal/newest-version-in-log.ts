@@ -4,7 +4,10 @@ import { newerOf, versionNeeded } from "../../cluster/entry-version.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { readWal } from "../../wal/wal-contents.ts";
 
-/** The newest release that an entry after the last snapshot needs, as far as that is newer than 3.5. */
+/**
+ * Returns the newest etcd release that an entry after the last snapshot requires, or undefined if none requires more
+ * than 3.5.
+ */
 export async function newestVersionInLog(folder: string): Promise<MinorVersion | undefined> {
   const found: { readonly index: Index; readonly version: MinorVersion }[] = [];
   let [snapshotIndex, commit] = [0, 0];

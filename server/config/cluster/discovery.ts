@@ -1,9 +1,9 @@
 import type { Settings } from "../settings.ts";
 
-/** Whom a member asks who founds the cluster with it, where --initial-cluster does not say. */
+/** The method by which a member finds the other initial members if --initial-cluster does not list them. */
 export type Discovery = V3DiscoveryConfig | V2DiscoveryConfig | DnsDiscoveryConfig;
 
-/** Keys of another etcd: every member writes itself there and waits for the others (etcd's v3 discovery). */
+/** etcd's v3 discovery. Each member registers itself in another etcd cluster and waits for the others. */
 export interface V3DiscoveryConfig {
   readonly kind: "v3";
   readonly token: string;
@@ -11,12 +11,12 @@ export interface V3DiscoveryConfig {
   readonly requestTimeoutMs: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** Undefined: an endpoint that says neither http nor https is called without TLS. */
+  /** If this is undefined, connections to endpoints without an http or https scheme do not use TLS. */
   readonly tls: V3DiscoveryTls | undefined;
   readonly user: { readonly name: string; readonly password: string } | undefined;
 }
 
-/** Files for TLS towards a registry. */
+/** The TLS settings for connections to the v3 discovery service. */
 export interface V3DiscoveryTls {
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
@@ -24,24 +24,26 @@ export interface V3DiscoveryTls {
   readonly isVerified: boolean;
 }
 
-/** A folder of keys in an etcd of release 3.5 or before, over HTTP (etcd's v2 discovery). */
+/** etcd's v2 discovery. The members register over HTTP in a key directory of etcd 3.5 or earlier. */
 export interface V2DiscoveryConfig {
   readonly kind: "v2";
-  /** Where the folder is; its last part is the token, and the whole text is the cluster's token. */
+  /**
+   * The URL of the key directory. Its last path segment is the discovery token, and the whole URL is the cluster token.
+   */
   readonly url: string;
-  /** The HTTP proxy on the way there. */
+  /** The HTTP proxy for requests to the discovery service. */
   readonly proxy: string | undefined;
 }
 
-/** SRV records of a domain. */
+/** Discovery through the SRV records of a DNS domain. */
 export interface DnsDiscoveryConfig {
   readonly kind: "dns";
   readonly domain: string;
-  /** Told apart by name, several clusters may share a domain. */
+  /** Distinguishes clusters that share a domain. */
   readonly serviceName: string | undefined;
 }
 
-/** What was asked for; nothing where the members are listed. */
+/** Returns the discovery method that the flags select, or undefined if they select none. */
 export function buildDiscoveryConfig(settings: Settings): Discovery | undefined {
   const endpoints = settings.get("discovery-endpoints");
   if (endpoints.length > 0) return buildV3Config(settings, endpoints);
@@ -52,7 +54,10 @@ export function buildDiscoveryConfig(settings: Settings): Discovery | undefined 
   return Object.freeze({ kind: "dns", domain, serviceName: settings.get("discovery-srv-name") || undefined });
 }
 
-/** What the ids of the cluster and its members are made of, so that two clusters never take each other's members for theirs. */
+/**
+ * Returns the token from which the cluster ID and member IDs are derived. Different tokens keep two clusters from
+ * accepting each other's members.
+ */
 export function clusterToken(discovery: Discovery | undefined, settings: Settings): string {
   switch (discovery?.kind) {
     case "v3":
@@ -65,7 +70,7 @@ export function clusterToken(discovery: Discovery | undefined, settings: Setting
   }
 }
 
-/** What is wrong with the flags of discovery, in etcd's sentences. */
+/** Returns the first error in the discovery flags, in etcd's wording, or undefined if they are valid. */
 export function validateDiscovery(settings: Settings): string | undefined {
   const endpoints = settings.get("discovery-endpoints");
   const hasToken = settings.get("discovery-token") !== "";
@@ -104,7 +109,7 @@ const V3_ONLY_FLAGS = [
   "discovery-password",
 ] as const;
 
-/** etcd calls anonymously then; whoever names a user would wonder. */
+/** Rejects a user without a password. etcd would connect anonymously, which would surprise a user who set the flag. */
 function validateUser(settings: Settings): string | undefined {
   const user = settings.get("discovery-user");
   return user !== "" && parseCredentials(settings) === undefined
@@ -133,7 +138,10 @@ function buildV3Config(settings: Settings, endpoints: readonly string[]): V3Disc
   });
 }
 
-/** As etcd's client has it: certificates, or a wish not to be without TLS or verification, mean TLS. */
+/**
+ * Returns the TLS settings, or undefined for none. As in etcd's client, TLS is enabled by any certificate or key file,
+ * by disabling insecure transport, or by skipping verification.
+ */
 function buildV3Tls(settings: Settings): V3DiscoveryTls | undefined {
   const certFile = settings.get("discovery-cert") || undefined;
   const keyFile = settings.get("discovery-key") || undefined;

@@ -3,14 +3,14 @@ import type { Parsed } from "../parsed.ts";
 import { parseServerUrls } from "../values/server-url.ts";
 import type { ServerUrl } from "../values/server-url.ts";
 
-/** One of the first members of a cluster. */
+/** One of the initial members of a cluster. */
 export interface InitialMember {
   readonly name: string;
-  /** Sorted: the member's id is a hash of them in this order. */
+  /** The peer URLs, sorted. The member's ID is a hash of them in this order. */
   readonly peerUrls: readonly ServerUrl[];
 }
 
-/** Reads `n=url,n=url2,m=url`: a name may come several times, once for each of its URLs. */
+/** Parses `n=url,n=url2,m=url`. A name appears once for each of its URLs. */
 export function parseInitialCluster(text: string): Parsed<readonly InitialMember[]> {
   const urlsByName = new Map<string, string[]>();
   for (const pair of text.split(",").filter((part) => part !== "")) {
@@ -28,7 +28,7 @@ export function parseInitialCluster(text: string): Parsed<readonly InitialMember
   return accepted(Object.freeze(members));
 }
 
-/** The inverse, sorted: the form in which etcd shows a cluster. */
+/** Formats members in the syntax of --initial-cluster. The pairs are sorted, as in etcd's output. */
 export function formatInitialCluster(members: readonly InitialMember[]): string {
   return members
     .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url.text}`))

@@ -1,15 +1,16 @@
 import type { Config } from "../config.ts";
 import { isIpAddress } from "../values/server-url.ts";
 
-/** What the search for a local address needs of the configuration. */
+/** The part of the configuration that determines the local address. */
 export type LocalAddressConfig = Pick<Config, "featureGates" | "initialAdvertisePeerUrls">;
 
 const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/i;
 const UNSPECIFIED = new Set(["0.0.0.0", "::"]);
 
 /**
- * The address from which peers are called (feature SetMemberLocalAddr): the first advertised one that is an address of
- * this machine to others, so that they find it in this member's certificate. Undefined: the system chooses.
+ * Returns the source address for connections to peers if the feature gate SetMemberLocalAddr is enabled. It is the
+ * first advertised IP address that is neither loopback nor unspecified, so that peers find it in this member's
+ * certificate. Returns undefined to let the operating system choose.
  */
 export function memberLocalAddress({ featureGates, initialAdvertisePeerUrls }: LocalAddressConfig): string | undefined {
   if (!featureGates.SetMemberLocalAddr) return undefined;
@@ -17,7 +18,7 @@ export function memberLocalAddress({ featureGates, initialAdvertisePeerUrls }: L
   return hosts.find((host) => isIpAddress(host) && !isLoopback(host) && !UNSPECIFIED.has(host));
 }
 
-/** Whether only this machine can reach a host. */
+/** Checks whether a host is reachable only from this machine. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || LOOPBACK.test(host);
 }

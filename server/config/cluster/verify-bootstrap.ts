@@ -3,18 +3,22 @@ import { formatInitialCluster } from "./initial-cluster.ts";
 import type { InitialMember } from "./initial-cluster.ts";
 import type { ServerUrl } from "../values/server-url.ts";
 
-/** Whether two lists of URLs lead to the same places, whatever their texts; names may have to be asked for. */
+/**
+ * Checks whether two lists of URLs refer to the same addresses, even if they are spelled differently. This may need DNS
+ * lookups.
+ */
 type SameUrls = (a: readonly string[], b: readonly string[]) => Promise<boolean>;
 
-/** The part of the configuration that says who founds a cluster. */
+/** The part of the configuration that describes a cluster's initial members. */
 export type BootstrapConfig = Pick<
   Config,
   "name" | "initialCluster" | "initialAdvertisePeerUrls" | "initialClusterState"
 >;
 
 /**
- * Why this member cannot found, or join, the cluster that it names; nothing if it can. To be asked only while the data
- * folder is empty: later the members are what the log says, and the same flags may be out of date.
+ * Returns the reason why this member cannot bootstrap or join the configured cluster, or undefined if it can. Call this
+ * only while the data directory is empty. After that, the log determines the membership, and the flags may be out of
+ * date.
  */
 export async function verifyBootstrap(config: BootstrapConfig, sameUrls: SameUrls): Promise<string | undefined> {
   const localMember = config.initialCluster.find((member) => member.name === config.name);

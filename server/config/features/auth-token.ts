@@ -2,13 +2,13 @@ import { parseDuration } from "../values/duration.ts";
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 
-/** etcd's, for a `jwt` without `ttl`. */
+/** etcd's default for a `jwt` token without a `ttl` option. */
 const DEFAULT_TTL_MS = 5 * 60 * 1000;
 const KNOWN_JWT_OPTIONS = new Set(["sign-method", "pub-key", "priv-key", "ttl"]);
 
-/** What `--auth-token` says: which tokens users get. */
+/** The parsed value of `--auth-token`, which selects the type of token that users get. */
 export type AuthTokenConfig =
-  /** Nobody can log in by a password. */
+  /** Password login is disabled. */
   | { readonly kind: "none" }
   | { readonly kind: "simple" }
   | {
@@ -17,11 +17,11 @@ export type AuthTokenConfig =
       readonly publicKeyFile: string | undefined;
       readonly privateKeyFile: string | undefined;
       readonly ttlMs: number;
-      /** Options that mean nothing, as in etcd, which warns of them. */
+      /** The names of unrecognized options. As in etcd, they only cause a warning. */
       readonly unknownOptions: readonly string[];
     };
 
-/** Reads a kind and its options: `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m`. */
+/** Parses a token type and its options, such as `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m`. */
 export function parseAuthToken(text: string): Parsed<AuthTokenConfig> {
   const [kind = "", ...pairs] = text.split(",");
   const options = new Map<string, string>();
@@ -44,7 +44,7 @@ export function parseAuthToken(text: string): Parsed<AuthTokenConfig> {
   }
 }
 
-/** Whether bcrypt can be told to work so much. */
+/** Checks whether the cost is in the range that bcrypt supports. */
 export function isValidBcryptCost(cost: number): boolean {
   return cost >= 4 && cost <= 31;
 }

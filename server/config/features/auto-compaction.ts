@@ -2,7 +2,7 @@ import { parseDuration } from "../values/duration.ts";
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 
-/** When the server compacts by itself, and how much history it keeps. */
+/** The automatic compaction mode, and how much history it keeps. */
 export type AutoCompaction =
   | { readonly mode: "off" }
   | { readonly mode: "periodic"; readonly retentionMs: number }
@@ -10,7 +10,10 @@ export type AutoCompaction =
 
 const MS_PER_HOUR = 3_600_000;
 
-/** Reads --auto-compaction-mode and --auto-compaction-retention together: the mode says what a bare number counts. */
+/**
+ * Parses --auto-compaction-mode and --auto-compaction-retention together, because the mode decides whether a plain
+ * number means hours or revisions.
+ */
 export function parseAutoCompaction(mode: string, retention: string): Parsed<AutoCompaction> {
   if (mode === "") return rejected("undefined auto-compaction-mode");
   if (mode !== "periodic" && mode !== "revision") {

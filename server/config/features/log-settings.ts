@@ -2,36 +2,39 @@ import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 import type { Settings } from "../settings.ts";
 
-/** The levels of a log line, least first. */
+/** The log levels, in order of increasing severity. */
 const LOG_LEVELS = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"] as const;
 
 /** The level of a log line. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** `json`: one object a line; `console`: tabs between time, level, caller, message and the fields as JSON. */
+/**
+ * The log format. `json` writes one object per line. `console` writes the time, level, caller, message and JSON fields,
+ * separated by tabs.
+ */
 export type LogFormat = "json" | "console";
 
-/** When a log file is put aside and how long such files are kept. */
+/** When to rotate the log file, and how long to keep rotated files. */
 export interface LogRotation {
-  /** A file that would grow beyond this is put aside. */
+  /** The file is rotated before it would exceed this size. */
   readonly maxBytes: number;
-  /** 0: for ever. */
+  /** 0 keeps rotated files regardless of their age. */
   readonly maxAgeDays: number;
-  /** 0: any number. */
+  /** 0 keeps any number of rotated files. */
   readonly maxBackups: number;
-  /** Whether the time in the name of a file put aside is local instead of UTC. */
+  /** Whether the timestamp in a rotated file's name is local time instead of UTC. */
   readonly isLocalTime: boolean;
-  /** Whether files put aside are compressed with gzip. */
+  /** Whether rotated files are compressed with gzip. */
   readonly isCompressed: boolean;
 }
 
 const MEGABYTE = 1024 * 1024;
-/** lumberjack's, for a size of 0. */
+/** The size that lumberjack, etcd's log rotation library, uses if `maxsize` is 0. */
 const DEFAULT_MAX_MEGABYTES = 100;
 const STREAMS: readonly string[] = ["default", "stderr", "stdout"];
 const JOURNAL = "systemd/journal";
 
-/** What is wrong with where the log goes and how it looks, in etcd's sentences. */
+/** Returns the first error in the log outputs or log format, in etcd's wording, or undefined if they are valid. */
 export function validateLogOutputs(settings: Settings): string | undefined {
   const outputs = settings.get("log-outputs");
   if (outputs.length > 1 && outputs.includes("default")) return `multi logoutput for "default" is not supported yet`;
@@ -48,20 +51,26 @@ export function validateLogOutputs(settings: Settings): string | undefined {
     : `unknown log format: ${format}, supported values json, console`;
 }
 
-/** The level that --log-level names. Like etcd's logger, it ignores case and takes "warning" and the empty string. */
+/**
+ * Parses --log-level, and returns undefined for an unknown level. Like etcd's logger, it ignores case and accepts
+ * "warning" and the empty string.
+ */
 export function parseLogLevel(settings: Settings): LogLevel | undefined {
   const text = settings.get("log-level").toLowerCase() || "info";
   return text === "warning" ? "warn" : LOG_LEVELS.find((level) => level === text);
 }
 
-/** `stderr`, `stdout` or paths of files, each once. */
+/** Returns the log outputs without duplicates. Each is `stderr`, `stdout` or the path of a file. */
 export function resolveLogOutputs(settings: Settings): readonly string[] {
   const outputs = settings.get("log-outputs");
   const effectiveOutputs = outputs.length === 0 ? ["default"] : outputs;
   return Object.freeze([...new Set(effectiveOutputs.map((output) => (output === "default" ? "stderr" : output)))]);
 }
 
-/** The rotation that was asked for; nothing where none is wanted. Keys are read without regard to case, as Go does. */
+/**
+ * Parses the log rotation settings. The value is undefined if rotation is disabled. As in Go, the JSON keys are
+ * case-insensitive.
+ */
 export function parseLogRotation(settings: Settings): Parsed<LogRotation | undefined> {
   if (!settings.get("enable-log-rotation")) return accepted(undefined);
   const text = settings.get("log-rotation-config-json");

@@ -4,7 +4,7 @@ import type { Settings } from "../settings.ts";
 
 const MILLION = 1_000_000;
 
-/** Undefined where tracing is off. */
+/** Returns the tracing configuration, or undefined if tracing is disabled. */
 export function buildTracingConfig(settings: Settings): TracingConfig | undefined {
   if (!settings.get("enable-distributed-tracing")) return undefined;
   return Object.freeze({
@@ -15,7 +15,7 @@ export function buildTracingConfig(settings: Settings): TracingConfig | undefine
   });
 }
 
-/** What makes its settings impossible. */
+/** Returns the first error in the tracing settings, or undefined if they are valid. */
 export function validateTracing(settings: Settings): string | undefined {
   const tracing = buildTracingConfig(settings);
   if (!tracing) return undefined;

@@ -34,12 +34,12 @@ export const ALIASES = [
   { name: "experimental-stop-grpc-service-on-defrag", gate: "StopGRPCServiceOnDefrag" },
 ] as const satisfies readonly Alias[];
 
-/** What to write in place of the alias. */
+/** Returns the flag that replaces the alias, as a user would type it. */
 export function aliasReplacement(alias: Alias, value = "true"): string {
   return alias.gate === undefined ? `--${alias.flag ?? ""}` : `--feature-gates=${alias.gate}=${value}`;
 }
 
-/** The warning for a start that uses the alias, in etcd 3.6's words. */
+/** Returns etcd 3.6's deprecation warning for the alias. */
 export function aliasDeprecationMessage(alias: Alias, value: string): string {
   return `--${alias.name} is deprecated in v3.6 and will be decommissioned in v3.7. Use '${aliasReplacement(alias, value)}' instead.`;
 }

@@ -11,7 +11,7 @@ interface GateDefinition {
   readonly help: string;
 }
 
-/** Ours, and etcd's feature gates in the order in which its help names them. */
+/** All feature gates: Kvorum's own, and etcd's in the order in which its help lists them. */
 export const FEATURE_GATES = {
   CompactHashCheck: {
     default: false,
@@ -70,22 +70,25 @@ export const FEATURE_GATES = {
 /** The name of one gate. */
 export type FeatureGate = keyof typeof FEATURE_GATES;
 
-/** Which gates are open. */
+/** Whether each gate is enabled. */
 export type FeatureGates = Readonly<Record<FeatureGate, boolean>>;
 
 /** The names of all gates. */
 export const FEATURE_GATE_NAMES = Object.keys(FEATURE_GATES) as readonly FeatureGate[];
 
-/** Whether the gate has an effect. */
+/** Returns whether the gate has an effect or is ignored. */
 export function gateStatus(name: FeatureGate): OptionStatus {
   const definition: GateDefinition = FEATURE_GATES[name];
   return definition.status ?? "works";
 }
 
-/** Names under which all gates of a stage are opened at once. */
+/** The gate names that set all gates of a stage at once. */
 export const STAGE_GATES = { AllAlpha: "alpha", AllBeta: "beta" } as const;
 
-/** Reads `Name=true,Other=false` over the defaults. A gate named by itself outranks AllAlpha and AllBeta. */
+/**
+ * Parses `Name=true,Other=false` and applies it to the defaults. A gate that is set by name overrides AllAlpha and
+ * AllBeta.
+ */
 export function parseFeatureGates(text: string): Parsed<FeatureGates> {
   const explicitValues = new Map<string, boolean>();
   for (const part of text.split(",").filter((piece) => piece !== "")) {

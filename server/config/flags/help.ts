@@ -2,7 +2,7 @@ import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus } from "./feature-gates.t
 import { OPTION_GROUPS } from "./options.ts";
 import type { Option } from "./option.ts";
 
-/** What follows a command line that cannot be read. */
+/** The usage text, which is also printed after a command-line syntax error. */
 export const USAGE = `Usage:
 
   etcd [flags]
@@ -20,18 +20,18 @@ export const USAGE = `Usage:
 
 const STATUS_NOTES = { works: "", ignored: " (Accepted, but has no effect.)" } as const;
 
-/** The text of `--help`: every flag under its heading, with its default. */
+/** Returns the text of `--help`, which lists every flag with its default under its heading. */
 export function helpText(): string {
   const groups = OPTION_GROUPS.map(({ title, options }) => `${title}:\n${options.map(flagHelp).join("")}`);
   return `${USAGE}\n${groups.join("\n")}`;
 }
 
-/** The default of a flag as the help shows it. */
+/** Returns a flag's default as the help shows it. */
 export function shownDefault(option: Option): string {
   return option.defaultShown ?? option.default;
 }
 
-/** What the help says of a flag, its status included. */
+/** Returns a flag's help text, with a note if the flag is ignored. */
 export function describeOption(option: Option): string {
   return option.help + STATUS_NOTES[option.status];
 }

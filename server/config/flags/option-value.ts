@@ -9,7 +9,7 @@ import { parseServerUrls } from "../values/server-url.ts";
 import type { ServerUrl } from "../values/server-url.ts";
 import type { Option, OptionKind } from "./option.ts";
 
-/** What the text of a flag of each kind becomes; durations are milliseconds. */
+/** The type of the parsed value for each kind of flag. Durations are in milliseconds. */
 export interface ValueOfKind {
   readonly bool: boolean;
   readonly string: string;
@@ -25,7 +25,7 @@ export interface ValueOfKind {
 /** The value of any flag. */
 export type OptionValue = ValueOfKind[OptionKind];
 
-/** Reads the text of one flag. */
+/** Parses the value of one flag. */
 export function parseOptionValue(option: Option, text: string): Parsed<OptionValue> {
   if (option.choices !== undefined && !option.choices.includes(text)) {
     return rejected(option.echoesInvalidChoice ? `invalid value ${JSON.stringify(text)}` : "invalid value");
@@ -52,7 +52,7 @@ export function parseOptionValue(option: Option, text: string): Parsed<OptionVal
   }
 }
 
-/** An empty list of URLs leaves the default in place, as it does in etcd. */
+/** Parses a list of URLs. As in etcd, an empty list selects the default. */
 function parseUrlsOrDefault(option: Option, text: string): Parsed<readonly ServerUrl[]> {
   const effective = text === "" ? option.default : text;
   return effective === "" ? accepted([]) : parseServerUrls(effective);

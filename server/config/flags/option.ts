@@ -1,26 +1,32 @@
-/** How the text of a flag becomes a value, and which texts are refused. */
+/** The type of a flag, which determines how its value is parsed and validated. */
 export type OptionKind =
   "bool" | "string" | "strings" | "int" | "uint" | "uint32" | "duration" | "urls" | "feature-gates";
 
-/** What setting a flag does. `works`: it has etcd's effect. `ignored`: it has none, because what it tunes does not exist here. */
+/**
+ * Whether a flag has an effect. `works` means the same effect as in etcd. `ignored` means none, because Kvorum does not
+ * have the feature that the flag tunes.
+ */
 export type OptionStatus = "works" | "ignored";
 
-/** One flag: everything that the command line, the environment, the configuration file and the help know of it. */
+/** The definition of one flag. The command line, the environment, the configuration file and the help all use it. */
 export interface Option {
   readonly name: string;
   readonly kind: OptionKind;
-  /** The default as one would type it; it parses like any other value. */
+  /** The default as a user would type it. It is parsed like any other value. */
   readonly default: string;
-  /** What the help shows instead, where the default is worked out from other flags. */
+  /** The default that the help shows if the real one is derived from other flags. */
   readonly defaultShown?: string;
   readonly help: string;
   readonly status: OptionStatus;
-  /** The only texts that are values at all. */
+  /** The allowed values. */
   readonly choices?: readonly string[];
-  /** Whether a message about another text repeats it, as etcd's does for flags that once took several. */
+  /**
+   * Whether the error for a value outside `choices` quotes that value. etcd does this for flags that once accepted
+   * several values.
+   */
   readonly echoesInvalidChoice?: true;
-  /** Never repeated in a message. */
+  /** Whether the value must be left out of messages. */
   readonly secret?: true;
-  /** etcd's own warning for whoever still sets it. */
+  /** etcd's deprecation warning, which is logged if the flag is set. */
   readonly deprecation?: string;
 }

@@ -1,6 +1,6 @@
 import type { Option } from "./option.ts";
 
-/** How a cluster comes into being, who its members are, and how its history is kept short. */
+/** Flags for bootstrapping, discovery, membership and automatic compaction. */
 export const CLUSTERING_OPTIONS = [
   {
     name: "initial-advertise-peer-urls",

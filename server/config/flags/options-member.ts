@@ -2,7 +2,7 @@ import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../../base/compatibility
 import { formatMinorVersion } from "../../base/minor-version.ts";
 import type { Option } from "./option.ts";
 
-/** Who this member is, where it keeps its data, where it listens, and its limits. */
+/** Flags for the member's name, storage, listeners and limits. */
 export const MEMBER_OPTIONS = [
   {
     name: "name",

@@ -1,6 +1,6 @@
 import type { Option } from "./option.ts";
 
-/** What the server lets one see from outside. */
+/** Flags for profiling and metrics. */
 export const MONITORING_OPTIONS = [
   {
     name: "enable-pprof",
@@ -27,7 +27,7 @@ export const MONITORING_OPTIONS = [
   },
 ] as const satisfies readonly Option[];
 
-/** What is logged, how and where to. */
+/** Flags for the log's level, format and destinations. */
 export const LOGGING_OPTIONS = [
   { name: "logger", kind: "string", default: "zap", status: "works", help: 'Logger to use. Only "zap" is supported.' },
   {
@@ -76,7 +76,7 @@ export const LOGGING_OPTIONS = [
   },
 ] as const satisfies readonly Option[];
 
-/** Distributed tracing. */
+/** Flags for distributed tracing. */
 export const TRACING_OPTIONS = [
   {
     name: "enable-distributed-tracing",

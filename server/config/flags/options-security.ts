@@ -1,6 +1,6 @@
 import type { Option } from "./option.ts";
 
-/** TLS towards clients and peers, and who may connect. */
+/** Flags for client and peer TLS, and for restricting connections. */
 export const SECURITY_OPTIONS = [
   {
     name: "cert-file",
@@ -182,7 +182,7 @@ export const SECURITY_OPTIONS = [
   },
 ] as const satisfies readonly Option[];
 
-/** How users prove who they are. */
+/** Flags for user authentication. */
 export const AUTH_OPTIONS = [
   {
     name: "auth-token",

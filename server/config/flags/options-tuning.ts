@@ -1,6 +1,6 @@
 import type { Option } from "./option.ts";
 
-/** The rhythm of background work and checks. */
+/** Flags for the intervals and limits of background work and checks. */
 export const TUNING_OPTIONS = [
   {
     name: "corrupt-check-time",
@@ -62,7 +62,7 @@ export const TUNING_OPTIONS = [
   },
 ] as const satisfies readonly Option[];
 
-/** What may cost data. */
+/** Flags that can cause data loss. */
 export const UNSAFE_OPTIONS = [
   {
     name: "force-new-cluster",
@@ -80,7 +80,7 @@ export const UNSAFE_OPTIONS = [
   },
 ] as const satisfies readonly Option[];
 
-/** What is no setting of a member but steers the program itself. */
+/** Flags that control the program itself instead of configuring a member. */
 export const GENERAL_OPTIONS = [
   {
     name: "config-file",

@@ -9,7 +9,10 @@ import { AUTH_OPTIONS, SECURITY_OPTIONS } from "./options-security.ts";
 import { GENERAL_OPTIONS, TUNING_OPTIONS, UNSAFE_OPTIONS } from "./options-tuning.ts";
 import type { Option } from "./option.ts";
 
-/** Every flag under its present name: the one source of the command line, environment, configuration file and help. */
+/**
+ * Every flag under its current name. This is the single source for the command line, the environment, the configuration
+ * file and the help.
+ */
 export const OPTIONS = [
   ...MEMBER_OPTIONS,
   ...CLUSTERING_OPTIONS,
@@ -23,7 +26,7 @@ export const OPTIONS = [
   ...GENERAL_OPTIONS,
 ] as const;
 
-/** The present name of a flag. */
+/** The current name of a flag. */
 export type OptionName = (typeof OPTIONS)[number]["name"];
 
 /** The flags that `--help` lists under one heading. */
@@ -34,7 +37,7 @@ export interface OptionGroup {
 
 const BY_NAME: ReadonlyMap<string, Option> = new Map(OPTIONS.map((option) => [option.name, option]));
 
-/** The old names as flags of their own: each reads its values, and defaults, as what replaced it does. */
+/** The old names as separate flags. Each has the same type and default as its replacement. */
 export const ALIAS_OPTIONS: readonly Option[] = ALIASES.map(aliasToOption);
 
 /** All flags under their headings, in the order of the help. */
@@ -58,12 +61,12 @@ const FLAGS: ReadonlyMap<string, Option> = new Map(
 /** Every flag, old names included. */
 export const ALL_FLAGS: readonly Option[] = [...FLAGS.values()];
 
-/** The flag of this name, old names included. */
+/** Looks up a flag by its current or old name. */
 export function findFlag(name: string): Option | undefined {
   return FLAGS.get(name);
 }
 
-/** The flag of this present name. */
+/** Returns the flag with this current name. */
 export function getOption(name: OptionName): Option {
   return must(BY_NAME.get(name), `there is an option ${name}`);
 }

@@ -6,8 +6,8 @@ import type { RawSettings } from "../sources/raw-settings.ts";
 import { usageError, warning } from "../refusal.ts";
 
 /**
- * The settings that the chosen release of etcd knows. As there, a flag that it has removed is refused on the command line, and ignored
- * in the environment and in a file.
+ * Returns the settings that the selected etcd release supports. As in etcd, a flag that the release has removed is
+ * rejected on the command line, and ignored in the environment and in a file.
  */
 export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: RawSettings): RawSettingsResult {
   const { release, removedFlags, unknownGates } = compatibilityNamed(rawSettings.get("compatibility"));
@@ -26,7 +26,7 @@ export function filterFlagsForRelease(rawSettings: RawSettings, commandLine: Raw
   };
 }
 
-/** Gates that the release does not know are closed, whatever their defaults. */
+/** Disables the gates that the selected release does not have, regardless of their defaults. */
 export function filterGatesForRelease(gates: FeatureGates, { unknownGates }: Compatibility): FeatureGates {
   return Object.freeze({ ...gates, ...Object.fromEntries(unknownGates.map((name) => [name, false])) });
 }

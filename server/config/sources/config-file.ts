@@ -11,23 +11,23 @@ import { addRawSetting } from "./raw-settings.ts";
 import type { RawSettings } from "./raw-settings.ts";
 import type { Option } from "../flags/option.ts";
 
-/** The settings of a configuration file, or why it cannot be used. */
+/** The settings from a configuration file, or the reason why the file is invalid. */
 export type ConfigFile =
   | { readonly kind: "parsed"; readonly rawSettings: RawSettings; readonly warnings: readonly ConfigWarning[] }
   | ConfigRefusal;
 
-/** Flags that have no key in the file: they say where the file is, or are read before it. */
+/** Flags that have no key in the file, because they locate the file or are read before it. */
 const NOT_IN_FILE = new Set(["config-file", "version", "discovery-fallback"]);
 
-/** A mapping within the file, and the flags behind its keys. */
+/** A nested mapping in the file, and the flags that its keys correspond to. */
 interface Section {
-  /** What stands before a key in the flag's name; without it only the keys in `names` have a flag. */
+  /** The prefix that turns a key into its flag name. If it is unset, only the keys in `names` have a flag. */
   readonly prefix?: string;
   readonly names: Readonly<Record<string, string>>;
   readonly sections?: Readonly<Record<string, Section>>;
 }
 
-/** The settings of v3 discovery, which etcd takes nowhere else in the file (etcd client/v3: ConfigSpec). */
+/** The v3 discovery settings, which etcd accepts only in this section (etcd client/v3: ConfigSpec). */
 const DISCOVERY_SECTION: Section = {
   names: { token: "discovery-token" },
   sections: {
@@ -65,21 +65,21 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   "discovery-config": DISCOVERY_SECTION,
 };
 
-/** Flags whose only place in the file is a section. */
+/** Flags that the file may set only inside a section. */
 const ONLY_IN_SECTION = new Set(sectionFlags(DISCOVERY_SECTION));
 
-/** Keys of a section that are accepted and do nothing, and why. */
+/** Section keys that are accepted but have no effect, each with an explanation for the user. */
 const IGNORED_KEYS: ReadonlyMap<string, string> = new Map([
   ["discovery-config.client.max-request-bytes", "Discovery messages are small, so they need no size limit."],
   ["discovery-config.client.max-recv-bytes", "Discovery messages are small, so they need no size limit."],
   [
-    // etcd hands it to its client, where gRPC puts the endpoint's host over it.
+    // etcd passes this to its client, but gRPC overrides it with the endpoint's host.
     "discovery-config.client.secure.server-name",
     "As in etcd, the discovery service's certificate must be valid for the endpoint's host.",
   ],
 ]);
 
-/** A key of etcd's that is not the name of the flag it stands for. */
+/** Keys of etcd's file format that are spelled differently from their flags. */
 const FLAG_BY_IRREGULAR_KEY: Readonly<Record<string, string>> = {
   "experimental-snapshot-catch-up-entries": "experimental-snapshot-catchup-entries",
 };
@@ -92,9 +92,11 @@ interface Entry {
 }
 
 /**
- * Reads a configuration file: YAML or JSON with the flags' names as keys, TLS and discovery in sections of their own. A
- * key without a value leaves the default in place; a key that is no flag is only warned of, as etcd passes over it, except
- * in a section: there an unknown key may be what keeps strangers out. As in etcd, the case of a key does not matter.
+ * Parses a YAML or JSON configuration file. The keys are flag names, and TLS and discovery have their own sections. As
+ * in etcd, keys are case-insensitive. A key without a value keeps its default.
+ *
+ * An unknown top-level key only causes a warning, because etcd ignores it. An unknown key in a section is an error
+ * unless its value is false, because it may be meant to keep unauthenticated clients out.
  */
 export function readConfigFile(path: string, text: string): ConfigFile {
   const document = parseDocument(text);
@@ -159,7 +161,7 @@ function parseDocument(text: string): Document {
   }
 }
 
-/** The settings that a key of the file stands for. */
+/** Returns the settings under a top-level key, which is either a single setting or a section. */
 function topLevelEntries(key: string, value: unknown): Parsed<readonly Entry[]> {
   const section = Object.hasOwn(SECTIONS, key) ? SECTIONS[key] : undefined;
   return section === undefined
@@ -174,7 +176,7 @@ function topLevelEntries(key: string, value: unknown): Parsed<readonly Entry[]> 
     : sectionEntries(section, key, value);
 }
 
-/** The settings in a section and in those within it; what is no mapping has none. */
+/** Returns the settings in a section and its subsections. Rejects a section that is neither null nor a mapping. */
 function sectionEntries(section: Section, path: string, value: unknown): Parsed<readonly Entry[]> {
   if (value === null) return accepted([]);
   if (!isMapping(value)) return rejected(`invalid ${path}`);
@@ -196,7 +198,10 @@ function sectionEntries(section: Section, path: string, value: unknown): Parsed<
   return accepted(entries);
 }
 
-/** The entries of a mapping under lower-case keys. Two spellings of one key are refused if both have a value. */
+/**
+ * Returns the non-empty entries of a mapping, with lowercase keys. Rejects two spellings of one key if both have a
+ * value.
+ */
 function lowercaseEntries(mapping: Readonly<Record<string, unknown>>): Parsed<readonly (readonly [string, unknown])[]> {
   const spellings = new Map<string, string>();
   for (const key of Object.keys(mapping).filter((candidate) => !isEmpty(mapping[candidate]))) {
@@ -216,7 +221,10 @@ function sectionFlags({ names, sections = {} }: Section): readonly string[] {
   return [...Object.values(names), ...Object.values(sections).flatMap(sectionFlags)];
 }
 
-/** The text that would stand after the flag. A bare number for a duration is nanoseconds, as in etcd's files. */
+/**
+ * Converts a value to the text that would follow the flag on the command line, or returns undefined if it has the wrong
+ * type. As in etcd's files, a duration without a unit is in nanoseconds.
+ */
 function toFlagText(option: Option, value: unknown): string | undefined {
   if (Array.isArray(value)) return value.every(isScalar) ? value.map(String).join(",") : undefined;
   if (!isScalar(value)) return undefined;

@@ -4,25 +4,25 @@ import { refusal, warning } from "../refusal.ts";
 import type { ConfigWarning, ConfigRefusal } from "../refusal.ts";
 import type { RawSettings } from "./raw-settings.ts";
 
-/** The variables of a process. */
+/** The environment variables of a process. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The settings with those of the environment added, or why they cannot be. */
+/** Raw settings with their warnings, or the reason why the settings were rejected. */
 export type RawSettingsResult =
   | { readonly kind: "parsed"; readonly rawSettings: RawSettings; readonly warnings: readonly ConfigWarning[] }
   | ConfigRefusal;
 
-/** Read elsewhere, or set by etcd's own tests for every server they start. */
+/** Variables that must not cause a warning. They are read elsewhere, or etcd's own tests set them for every server. */
 const OTHER_KNOWN_VARIABLES = new Set(["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH"]);
 
-/** The variable that stands for a flag: `ETCD_FOO_BAR` for `--foo-bar`. */
+/** Returns the name of a flag's environment variable, such as `ETCD_FOO_BAR` for `--foo-bar`. */
 export function flagVariableName(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
 }
 
 /**
- * Adds the settings of the environment to those of the command line. A setting given in both places is refused: whoever
- * reads either one would be wrong about the other.
+ * Adds the settings from the environment to those from the command line. Rejects a setting that appears in both,
+ * because a person who sees only one of them could be misled about its value.
  */
 export function addEnvironment(commandLine: RawSettings, environment: Environment): RawSettingsResult {
   const merged = new Map(commandLine);

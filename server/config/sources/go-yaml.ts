@@ -11,18 +11,18 @@ const TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON)$/;
 const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF)$/;
 const OCTAL = /^[-+]?0[0-7]+$/;
 
-/** The boolean that a word of YAML 1.1 stands for. Any other value is returned as it is. */
+/** Converts a YAML 1.1 boolean word, such as `yes` or `off`, to a boolean. Returns any other value unchanged. */
 export function coerceYamlBoolean(value: unknown): unknown {
   if (typeof value !== "string") return value;
   return TRUE.test(value) || FALSE.test(value) ? TRUE.test(value) : value;
 }
 
-/** Loads the library on first use, because few starts have a file. */
+/** Loads the library on first use, because most members start without a configuration file. */
 export function loadYamlLibrary(): typeof Yaml {
   return createRequire(import.meta.url)("yaml") as typeof Yaml;
 }
 
-/** The text of a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows PowerShell writes it. */
+/** Decodes a file in UTF-8, or in UTF-16 with a byte-order mark, which Windows PowerShell writes. */
 export function decodeYaml(bytes: Uint8Array): string {
   const byteOrderMark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
   if (byteOrderMark === "fffe") return Buffer.from(bytes).toString("utf16le", 2);
@@ -30,11 +30,14 @@ export function decodeYaml(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("utf8");
 }
 
-/** The value of a file; `null` if it is empty. Integers are bigints. The last of two equal keys wins. Throws if it cannot be read. */
+/**
+ * Parses a file, and returns `null` if it is empty. Integers become bigints. If a key is repeated, the last value wins.
+ * Throws if the text is invalid.
+ */
 export function parseGoYaml(text: string): unknown {
   if (text.includes("\0")) throw new Error("it contains NUL characters: save it as UTF-8");
   const yaml = loadYamlLibrary();
-  // The library does not take a lone carriage return for a line break.
+  // The library does not treat a lone carriage return as a line break.
   const [first, ...others] = yaml.parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), {
     uniqueKeys: false,
     intAsBigInt: true,
@@ -63,7 +66,10 @@ function nodeToValue(node: unknown, document: Yaml.Document, yaml: typeof Yaml):
   return OCTAL.test(node.source ?? "") ? node.source : node.value;
 }
 
-/** Unlike in the YAML specification, a merge overwrites the keys above it. Among merged mappings the first one wins. */
+/**
+ * Returns the entries for one key, expanding the merge key `<<`. Unlike in the YAML specification, a merge overwrites
+ * the keys above it. Among merged mappings, the first one wins.
+ */
 function expandMergeKey(key: unknown, value: unknown): readonly (readonly [string, unknown])[] {
   if (key !== "<<") return [[String(key), value]];
   const mappings: readonly unknown[] = Array.isArray(value) ? value.toReversed() : [value];

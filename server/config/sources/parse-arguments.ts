@@ -6,7 +6,7 @@ import { addRawSetting } from "./raw-settings.ts";
 import type { RawSettings } from "./raw-settings.ts";
 import type { Option } from "../flags/option.ts";
 
-/** What a command line asks for. */
+/** The result of parsing a command line: its settings, a request for help, or an error. */
 export type ParsedArguments =
   { readonly kind: "parsed"; readonly rawSettings: RawSettings } | { readonly kind: "help" } | ConfigRefusal;
 
@@ -17,9 +17,11 @@ type Step =
   | ConfigRefusal;
 
 /**
- * Reads a command line in the syntax of Go's flag package, as etcd's users and test suites write it: `-x`, `--x`,
- * `--x=v`, `--x v`; a bool takes its value only after `=`; the later of two wins; `--` ends the flags.
- * `--help` counts where it stands: a bad flag before it is reported, one after it is not.
+ * Parses a command line in the syntax of Go's flag package, which etcd's users and test suites rely on. It accepts
+ * `-x`, `--x`, `--x=v` and `--x v`. A boolean takes a value only after `=`. If a flag is repeated, the last value wins.
+ * `--` ends the flags.
+ *
+ * Parsing stops at `--help`, so an invalid flag is reported only if it comes before `--help`.
  */
 export function parseArguments(args: readonly string[]): ParsedArguments {
   const rawSettings = new Map<string, string>();

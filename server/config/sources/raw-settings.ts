@@ -1,9 +1,9 @@
-/** The texts that were given, by the name of the flag as it was written: present or old. */
+/** The unparsed values that the user set, keyed by the flag name that the user wrote. That name may be an alias. */
 export type RawSettings = ReadonlyMap<string, string>;
 
 /**
- * Adds what was given to what was given before it. The later one wins, except that feature gates add up:
- * `--feature-gates A=true --feature-gates B=true` opens both.
+ * Records a flag's value. A later value replaces an earlier one, except that feature gates accumulate: `--feature-gates
+ * A=true --feature-gates B=true` enables both.
  */
 export function addRawSetting(rawSettings: Map<string, string>, name: string, text: string): void {
   const previous = rawSettings.get(name);

@@ -5,7 +5,10 @@ import { warning } from "../refusal.ts";
 import type { ConfigWarning } from "../refusal.ts";
 import type { Settings } from "../settings.ts";
 
-/** One warning for each ignored flag that is set, and for each ignored feature gate that is switched on. */
+/**
+ * Returns a warning for each ignored flag that differs from its default, and for each ignored feature gate that the
+ * user enabled.
+ */
 export function ignoredSettingWarnings(settings: Settings): readonly ConfigWarning[] {
   const flags = OPTIONS.filter(
     ({ name }) => getOption(name).status === "ignored" && differsFromDefault(settings, name),
@@ -24,7 +27,7 @@ function noEffectWarning(setting: string, help: string): ConfigWarning {
   return warning(`${setting} is accepted and has no effect`, { help });
 }
 
-/** Whether the value is another one than the default; `1m` and `60s` are one value. */
+/** Checks whether a flag's parsed value differs from its default. For example, `1m` and `60s` are equal. */
 function differsFromDefault(settings: Settings, name: OptionName): boolean {
   if (!settings.isSet(name) || settings.rawValue(name) === getOption(name).default) return false;
   return JSON.stringify(settings.get(name)) !== JSON.stringify(settings.getDefault(name));

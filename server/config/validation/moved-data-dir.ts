@@ -6,8 +6,9 @@ import { refusal, type ConfigRefusal } from "../refusal.ts";
 type ReadFile = (path: string) => string;
 
 /**
- * Older releases read the configuration file as YAML 1.2 with exact keys. With `Data-Dir: d`, for example, they kept their data in
- * the default data dir. Refuses a start that would leave such data behind and begin with an empty data dir.
+ * Refuses a start that would use an empty data directory and leave an older release's data behind. Older releases
+ * parsed the configuration file as YAML 1.2 with case-sensitive keys. With `Data-Dir: d`, for example, they stored
+ * their data in the default data directory.
  */
 export function refuseMovedDataDir(
   { path, text }: { readonly path: string; readonly text: string },
@@ -29,7 +30,7 @@ function formerDataDir(text: string): string | undefined {
   try {
     file = loadYamlLibrary().parse(text, { logLevel: "error" });
   } catch {
-    // They refused such a file.
+    // Older releases rejected such a file.
     return undefined;
   }
   if (!isMapping(file)) return undefined;

@@ -9,7 +9,7 @@ import type { Settings } from "../settings.ts";
 
 const REQUEST_BYTES_RECOMMENDED_MAX = 10 * 1024 * 1024;
 
-/** What is allowed and yet probably not meant. */
+/** Returns warnings about settings that are valid but probably unintended. */
 export function settingWarnings(settings: Settings, config: Config): readonly ConfigWarning[] {
   return [
     ...nameWarnings(config),

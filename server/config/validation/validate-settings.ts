@@ -95,8 +95,9 @@ function validateRaftTiming(settings: Settings): string | undefined {
 }
 
 /**
- * Clients learn these URLs from the member list: the default would send them to the wrong place. Asked of flags and
- * environment only, for etcd lets a configuration file rely on the default.
+ * Requires --advertise-client-urls if --listen-client-urls is set. Clients read the advertised URLs from the member
+ * list, and the default would send them to the wrong address. The check applies only to flags and the environment,
+ * because etcd lets a configuration file rely on the default.
  */
 function validateAdvertiseClientUrlsSet(settings: Settings): string | undefined {
   return settings.isSet("listen-client-urls") && !settings.isSet("advertise-client-urls")
@@ -142,7 +143,10 @@ function validateCipherSuites(settings: Settings): string | undefined {
   return unknown === undefined ? undefined : `unexpected TLS cipher suite ${JSON.stringify(unknown)}`;
 }
 
-/** A certificate is judged by one of the two. Without TLS there is nothing to judge, and etcd does not look. */
+/**
+ * Rejects setting both allowed common names and allowed host names, because a certificate is verified against only one
+ * of them. Like etcd, it skips the check without peer TLS, where there is no certificate to verify.
+ */
 function validateAllowedPeerNames(settings: Settings): string | undefined {
   const commonNames = settings.get("peer-cert-allowed-cn");
   const hosts = settings.get("peer-cert-allowed-hostname");

@@ -1,6 +1,6 @@
 /**
- * The cipher suites that etcd takes: by the names of Go's crypto/tls, its old spellings included, with OpenSSL's names.
- * Those of TLS 1.3 cannot be chosen, here as there: where TLS 1.3 is spoken, all of them are offered.
+ * Maps the cipher suites that etcd accepts from their names in Go's crypto/tls, including the old spellings, to their
+ * OpenSSL names. As in etcd, the TLS 1.3 suites are not configurable: a TLS 1.3 connection always offers all of them.
  */
 const CIPHER_SUITES: Readonly<Record<string, string>> = {
   TLS_AES_128_GCM_SHA256: "TLS_AES_128_GCM_SHA256",
@@ -32,7 +32,7 @@ const CIPHER_SUITES: Readonly<Record<string, string>> = {
   TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256: "ECDHE-RSA-AES128-SHA256",
 };
 
-/** OpenSSL's name of a cipher suite that etcd knows; undefined: etcd does not know it. */
+/** Returns the OpenSSL name of a cipher suite, or undefined if etcd does not support the suite. */
 export function openSslCipher(name: string): string | undefined {
   return Object.hasOwn(CIPHER_SUITES, name) ? CIPHER_SUITES[name] : undefined;
 }

@@ -5,7 +5,7 @@ import type { Parsed } from "../parsed.ts";
 /** Go's durations are 64-bit nanoseconds. */
 const MAX_DURATION_MS = 2 ** 63 / 1e6;
 
-/** Reads a duration as Go writes it (`1m30s`, `100ms`, `1.5h`, `0`) and returns milliseconds. */
+/** Parses a duration in Go's syntax (`1m30s`, `100ms`, `1.5h`, `0`) and returns milliseconds. */
 export function parseDuration(text: string): Parsed<number> {
   const ms = goDurationMs(text);
   return ms === undefined || Math.abs(ms) >= MAX_DURATION_MS ? rejected("parse error") : accepted(ms);

@@ -14,7 +14,7 @@ export const INTEGER_RANGES = {
   uint32: [0n, 2n ** 32n - 1n],
 } as const;
 
-/** Reads one of the twelve words that Go takes for a truth value. */
+/** Parses one of the twelve spellings that Go accepts for a boolean. */
 export function parseBool(text: string): Parsed<boolean> {
   if (TRUE_WORDS.has(text)) return accepted(true);
   if (FALSE_WORDS.has(text)) return accepted(false);
@@ -25,8 +25,9 @@ const INTEGER =
   /^([+-]?)(?:0[xX]_?([0-9a-fA-F]+(?:_[0-9a-fA-F]+)*)|0[bB]_?([01]+(?:_[01]+)*)|0[oO]?_?([0-7]+(?:_[0-7]+)*)|(0|[1-9]\d*(?:_\d+)*))$/;
 
 /**
- * Reads an integer as Go does with base 0: decimal, 0x, 0o, 0b, a leading 0 for octal, and underscores between digits.
- * Above 2^53 the number is the nearest one that a `number` can hold: such a value is a limit that nothing reaches.
+ * Parses an integer as Go does with base 0: decimal, 0x, 0o, 0b, a leading 0 for octal, and underscores between digits.
+ * A value above 2^53 is rounded to the nearest `number`. That is harmless, because such a value is a limit that is
+ * never reached.
  */
 export function parseInteger(text: string, type: keyof typeof INTEGER_RANGES): Parsed<number> {
   const match = INTEGER.exec(text);

@@ -1,13 +1,13 @@
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 
-/** A URL to listen on or to be called under: a host and port, or a socket in the file system. */
+/** A URL to listen on or to advertise. It names either a host and port or a Unix socket. */
 export type ServerUrl = NetworkUrl | SocketUrl;
 
-/** `http://host:port` or `https://host:port`; port 0 leaves the choice to the system. */
+/** `http://host:port` or `https://host:port`. With port 0, the operating system chooses a port. */
 export interface NetworkUrl {
   readonly scheme: "http" | "https";
-  /** Without the brackets of an IPv6 address. */
+  /** The host, without the brackets of an IPv6 address. */
   readonly host: string;
   readonly port: number;
   readonly text: string;
@@ -15,7 +15,7 @@ export interface NetworkUrl {
   readonly reusePort?: true;
 }
 
-/** `unix:///absolute/path`, or `unix://host:port`, which names the file `host:port` in the current folder. */
+/** `unix:///absolute/path`, or `unix://host:port`, which names the file `host:port` in the current directory. */
 export interface SocketUrl {
   readonly scheme: "unix" | "unixs";
   readonly path: string;
@@ -26,12 +26,12 @@ const URL_PATTERN = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)/;
 const HOST_AND_PORT = /^(?:\[([^[\]]*)\]|([^:[\]]*)):(\d*)$/;
 const PORT_MAX = 65_535;
 
-/** Whether anything sent to this URL is encrypted. */
+/** Checks whether the URL's scheme uses TLS. */
 export function isTlsUrl(url: ServerUrl): boolean {
   return url.scheme === "https" || url.scheme === "unixs";
 }
 
-/** Reads comma-separated URLs, sorted and each once, as etcd keeps them. */
+/** Parses comma-separated URLs. Like etcd, it sorts them and removes duplicates. */
 export function parseServerUrls(text: string): Parsed<readonly ServerUrl[]> {
   const byText = new Map<string, ServerUrl>();
   for (const part of text.split(",")) {
@@ -43,7 +43,7 @@ export function parseServerUrls(text: string): Parsed<readonly ServerUrl[]> {
   return accepted(Object.freeze(sorted));
 }
 
-/** Reads one URL of a scheme that etcd serves. */
+/** Parses one URL, which must have a scheme that etcd supports. */
 export function parseServerUrl(text: string): Parsed<ServerUrl> {
   const [, scheme = "", authority = "", path = ""] = URL_PATTERN.exec(text) ?? [];
   switch (scheme.toLowerCase()) {
@@ -72,7 +72,7 @@ function parseNetworkUrl(
   return accepted({ scheme, ...address, text });
 }
 
-/** The host and port of `host:port` or `[v6]:port`; nothing where the text has not that form. */
+/** Splits `host:port` or `[v6]:port`. Returns undefined if the text has neither format. */
 export function splitHostPort(text: string): { host: string; port: number } | undefined {
   const match = HOST_AND_PORT.exec(text);
   if (match === null) return undefined;
@@ -80,7 +80,7 @@ export function splitHostPort(text: string): { host: string; port: number } | un
   return { host: bracketed ?? unbracketed, port: Number(port) };
 }
 
-/** Whether the text is an IPv4 or IPv6 address, which needs no name service. */
+/** Checks whether the host is an IPv4 or IPv6 address, which needs no DNS lookup. */
 export function isIpAddress(host: string): boolean {
   if (host.includes(":")) return /^[0-9a-fA-F:.]+$/.test(host) && URL.canParse(`http://[${host}]/`);
   const parts = host.split(".");

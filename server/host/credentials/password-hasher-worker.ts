@@ -12,12 +12,15 @@ port.on("message", (job: HashingJob) => {
 
 function run(job: HashingJob): HashingResult {
   if (job.kind === "compare") return { isSame: matchesHash(job.password, job.hash) };
-  // The form that etcd writes; the library's newer one differs in this letter only.
+  // etcd writes the `$2a$` prefix. The library's newer format differs only in this letter.
   const salt = genSaltSync(job.cost).replace(/^\$2[by]\$/, "$2a$");
   return { hash: hashSync(job.password, salt) };
 }
 
-/** What is stored may be anything: whoever changes a password may send the hash. */
+/**
+ * Returns false if the hash is malformed. The stored hash can be any string, because a client that changes a password
+ * may supply the hash itself.
+ */
 function matchesHash(password: string, hash: string): boolean {
   try {
     return compareSync(password, hash);

@@ -6,39 +6,51 @@ import { DomainError } from "../../base/domain-error.ts";
 import type { PasswordHasher } from "../../ports/password-hasher.ts";
 import { after } from "../../timers/after.ts";
 
-/** Logins and new passwords that may wait for their turn. Whoever gives up meanwhile costs nothing. */
+/**
+ * The maximum number of logins and new passwords that may wait for a result. A request that is canceled while it waits
+ * is never hashed.
+ */
 export const MAX_WAITING = 4096;
-/** Threads that hash at a time. They keep the process's priority: with a lower one, a login on a busy host takes seconds. */
+/**
+ * The maximum number of hashing threads. They keep the process's priority, because at a lower priority a login on a
+ * busy host takes seconds.
+ */
 const MAX_THREADS = Math.min(availableParallelism(), 4);
-/** How often it is looked whether a job that runs is still wanted. */
+/** How often to check whether any caller still waits for a running job. */
 const POLL_INTERVAL_MS = 1000;
-/** How long a job may keep a thread that others wait for. A hash says itself what it costs: up to days. */
+/**
+ * How long a job may occupy a thread while other jobs are waiting. A hash specifies its own cost, so one comparison can
+ * take days.
+ */
 const MAX_RUN_MS = 60_000;
-/** The same module is TypeScript in the repository and JavaScript when built. */
+/** The worker's module, which is TypeScript in the repository and JavaScript in the build. */
 const WORKER_FILE = new URL(
   import.meta.url.endsWith(".ts") ? "./password-hasher-worker.ts" : "./password-hasher-worker.js",
   import.meta.url,
 );
 
-/** What the worker is asked. */
+/** A request to the worker. */
 export type HashingJob =
   | { readonly kind: "hash"; readonly password: string; readonly cost: number }
   | { readonly kind: "compare"; readonly password: string; readonly hash: string };
 
-/** What it answers. */
+/** The worker's response. */
 export interface HashingResult {
   readonly hash?: string;
   readonly isSame?: boolean;
 }
 
-/** Somebody who wants a result. */
+/** A caller that is waiting for a result. */
 interface Waiter {
   readonly isWanted: () => boolean;
   readonly resolve: (result: HashingResult) => void;
   readonly reject: (error: Error) => void;
 }
 
-/** A job, and all who asked for the same: many clients log in as one user when a server has come back. */
+/**
+ * A job and all callers that requested it. Identical requests share a job, because many clients log in as the same user
+ * after a server restart.
+ */
 interface PendingJob {
   readonly job: HashingJob;
   readonly name: string;
@@ -51,7 +63,7 @@ interface PendingJob {
  */
 export class WorkerPasswordHasher implements PasswordHasher {
   readonly #cost: number;
-  /** By name, in the order of their arrival. */
+  /** The queued jobs by name, in order of arrival. */
   readonly #waiting = new Map<string, PendingJob>();
   readonly #running = new Map<Worker, PendingJob>();
   readonly #idle: Worker[] = [];
@@ -63,7 +75,7 @@ export class WorkerPasswordHasher implements PasswordHasher {
   }
 
   async hash(password: string): Promise<string> {
-    // No two are the same: each has a salt of its own.
+    // Hash jobs are never shared, because each needs its own salt.
     const job = { kind: "hash", password, cost: this.#cost } as const;
     const { hash } = await this.#run(job, `hash ${String(this.#hashCount++)}`, () => true);
     assert(hash !== undefined, "the worker returns the password's hash");
@@ -71,12 +83,13 @@ export class WorkerPasswordHasher implements PasswordHasher {
   }
 
   async matches(password: string, hash: string, isWanted: () => boolean): Promise<boolean> {
-    // A stranger's password may have a megabyte, and V8 does not hash such strings.
+    // The job's name uses a digest. An unauthenticated client can send a password of a megabyte, and V8 does not hash
+    // such long strings when they are map keys.
     const name = `compare ${digest("sha256", `${hash} ${password}`)}`;
     return (await this.#run({ kind: "compare", password, hash }, name, isWanted)).isSame ?? false;
   }
 
-  /** Ends the threads; who still waits is told so. */
+  /** Terminates the threads and rejects all pending requests. */
   async stop(): Promise<void> {
     const workers = [...this.#running.keys(), ...this.#idle.splice(0)];
     const unfinished = [...this.#running.values(), ...this.#waiting.values()];
@@ -111,7 +124,7 @@ export class WorkerPasswordHasher implements PasswordHasher {
     }
   }
 
-  /** Ends a thread whose job nobody wants any more, or that keeps out others for too long. */
+  /** Terminates a worker if no caller waits for its job anymore, or if the job blocks other jobs for too long. */
   #watch(worker: Worker, running: PendingJob, startMs: number): void {
     const check = (): void => {
       if (this.#running.get(worker) !== running) return;
@@ -134,7 +147,7 @@ export class WorkerPasswordHasher implements PasswordHasher {
     worker.unref();
     worker.on("message", (result: HashingResult) => {
       const done = this.#running.get(worker);
-      // Its answer was under way when it was ended.
+      // The result was already in flight when the worker was terminated.
       if (!done) return;
       this.#running.delete(worker);
       this.#idle.push(worker);

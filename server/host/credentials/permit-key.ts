@@ -1,6 +1,6 @@
 import { createPublicKey, verify, type KeyObject } from "node:crypto";
 
-/** Bytes of an ed25519 public key (RFC 8032). */
+/** The length of an Ed25519 public key (RFC 8032). */
 const KEY_BYTES = 32;
 
 /** The operator's Ed25519 public key. A member uses it to verify that the operator signed a permit. */
@@ -11,7 +11,7 @@ export class PermitKey {
     this.#key = key;
   }
 
-  /** The key from the base64 form of its 32 bytes; undefined: that is none. */
+  /** Parses the base64 encoding of the key's 32 bytes. Returns undefined if the text is not a valid key. */
   static parse(text: string): PermitKey | undefined {
     const bytes = Buffer.from(text, "base64");
     if (bytes.length !== KEY_BYTES || !/^[A-Za-z0-9+/]+={0,2}$/.test(text)) return undefined;
@@ -19,7 +19,7 @@ export class PermitKey {
     return new PermitKey(createPublicKey({ key: jwk, format: "jwk" }));
   }
 
-  /** Whether the owner of the key has signed exactly these bytes. */
+  /** Checks that the key's owner signed exactly this payload. */
   hasSigned({ payload, signature }: { readonly payload: Uint8Array; readonly signature: Uint8Array }): boolean {
     return verify(null, payload, this.#key, signature);
   }

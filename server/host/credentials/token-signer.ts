@@ -4,7 +4,7 @@ import { errors, jwtVerify, SignJWT } from "jose";
 import type { Clock } from "../../ports/clock.ts";
 import type { TokenClaims, TokenSigner } from "../../ports/token-signer.ts";
 
-/** Tokens whose signature has been checked and need not be checked again: that would cost more than a Put. */
+/** The size of the cache of verified tokens. Verifying a signature on every request would cost more than a Put. */
 const MAX_CACHED_TOKENS = 1000;
 
 /** JSON Web Signature algorithms (RFC 7518, RFC 8037) by the kind of key that they need. */
@@ -16,7 +16,7 @@ const METHODS = {
 } as const;
 type KeyKind = keyof typeof METHODS;
 
-/** Which keys, and for how long a token is valid; names follow etcd's `--auth-token jwt,…`. */
+/** The keys and the lifetime of signed tokens. The names follow etcd's `--auth-token jwt,…`. */
 export interface SignedTokenOptions {
   readonly signMethod: string;
   readonly publicKeyFile: string | undefined;
@@ -24,7 +24,7 @@ export interface SignedTokenOptions {
   readonly ttlMs: number;
 }
 
-/** The keys of signed tokens cannot be used; the message says what to do. */
+/** Thrown if the keys for signed tokens are unusable. The message explains what to fix. */
 export class TokenKeyError extends Error {
   override readonly name = "TokenKeyError";
 }
@@ -36,7 +36,7 @@ interface Keys {
 
 interface CachedToken {
   readonly claims: TokenClaims;
-  /** Undefined: it does not expire. */
+  /** Undefined if the token never expires. */
   readonly expirySeconds: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export class JwtSigner implements TokenSigner {
   readonly #keys: Keys;
   readonly #ttlMs: number;
   readonly #clock: Clock;
-  /** The one that was seen first goes first. */
+  /** The verified tokens. The oldest entry is evicted first. */
   readonly #cache = new Map<string, CachedToken>();
 
   private constructor(options: SignedTokenOptions, keys: Keys, clock: Clock) {
@@ -56,7 +56,7 @@ export class JwtSigner implements TokenSigner {
     this.#clock = clock;
   }
 
-  /** Reads the key files and tries the keys. Rejects with a TokenKeyError. */
+  /** Reads the key files and tests the keys. Rejects with a TokenKeyError if they are unusable. */
   static async open(options: SignedTokenOptions, clock: Clock): Promise<JwtSigner> {
     const signer = new JwtSigner(options, readKeys(options), clock);
     try {
@@ -90,7 +90,7 @@ export class JwtSigner implements TokenSigner {
     return undefined;
   }
 
-  /** A token to try the key with; without a private key one whose signature is wrong. */
+  /** Creates a token for testing the keys. Without a private key, the token has an invalid signature. */
   async #probeToken(): Promise<string> {
     if (this.canSign) return this.sign({ username: "", revision: 0 });
     return `${encodeSegment({ alg: this.#method })}.${encodeSegment({})}.AAAA`;
@@ -106,7 +106,7 @@ export class JwtSigner implements TokenSigner {
       this.#addToCache(token, { claims, expirySeconds });
       return claims;
     } catch (error) {
-      // What is wrong with a token is the client's business; anything else is a bug.
+      // An invalid token is a client error. Any other error is a bug.
       if (error instanceof errors.JOSEError) return undefined;
       throw error;
     }
@@ -122,7 +122,7 @@ export class JwtSigner implements TokenSigner {
   }
 }
 
-/** A part of a token. */
+/** Encodes a token's header or payload. */
 function encodeSegment(json: object): string {
   return Buffer.from(JSON.stringify(json)).toString("base64url");
 }

@@ -1,7 +1,7 @@
 import { statfs } from "node:fs/promises";
 import { DiskError } from "../../ports/disk-error.ts";
 
-/** LevelDB needs a few new files to open again. */
+/** LevelDB needs to create a few files when it reopens. */
 const MIN_FREE_INODES = 16;
 
 /**

@@ -4,15 +4,15 @@ import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 
-/** What becomes of log files that were put aside. */
+/** The retention, naming and compression settings for rotated log files. */
 export interface BackupRules {
-  /** 0: for ever. */
+  /** 0 keeps backups forever. */
   readonly maxAgeDays: number;
-  /** 0: any number. */
+  /** 0 keeps any number of backups. */
   readonly maxBackups: number;
-  /** Whether the time in their names is local instead of UTC. */
+  /** Whether the timestamps in backup names use local time instead of UTC. */
   readonly isLocalTime: boolean;
-  /** Whether they are compressed with gzip. */
+  /** Whether backups are compressed with gzip. */
   readonly isCompressed: boolean;
 }
 
@@ -20,7 +20,7 @@ const DAY_MS = 86_400_000;
 const GZIP_SUFFIX = ".gz";
 const TIMESTAMP_PATTERN = /^(\d{4}-\d{2}-\d{2})T(\d{2})-(\d{2})-(\d{2}\.\d{3})$/;
 
-/** Files that are being compressed, or wait for it. */
+/** The files that are being compressed or are queued for compression. */
 const compressing = new Set<string>();
 let compressionQueue = Promise.resolve();
 
@@ -45,7 +45,7 @@ interface Backup {
   readonly unixMs: number;
 }
 
-/** The newest first. */
+/** Lists the backups of a log file, newest first. */
 function listBackups(path: string, isLocalTime: boolean): readonly Backup[] {
   const { folder, stem, extension } = splitPath(path);
   const backups: Backup[] = [];
@@ -78,7 +78,10 @@ function parseTimestamp(text: string, isLocal: boolean): number | undefined {
   return Number.isNaN(unixMs) ? undefined : unixMs;
 }
 
-/** One after the other. What fails, on a full disk for instance, is found again when the next file is put aside. */
+/**
+ * Queues a file for compression. Files are compressed one at a time. If compression fails, for example on a full disk,
+ * the next rotation retries it.
+ */
 function compressLater(file: string): void {
   if (compressing.has(file)) return;
   compressing.add(file);
@@ -89,7 +92,7 @@ function compressLater(file: string): void {
   });
 }
 
-/** The compressed file is there under its name only when it is whole. */
+/** Compresses into a temporary file and then renames it, so that an incomplete file never has the final name. */
 async function compress(file: string, tempPath: string): Promise<void> {
   await pipeline(createReadStream(file), createGzip(), createWriteStream(tempPath, { mode: 0o600 }));
   await rename(tempPath, file + GZIP_SUFFIX);

@@ -3,14 +3,14 @@ import type { Distribution } from "../../base/distribution.ts";
 import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
 
-/** What is learned of a folder's files: how long writes and syncs took, in seconds, and how much was written. */
+/** Statistics of the WAL files: the write and sync latencies in seconds, and the number of bytes written. */
 export interface DiskStats {
   readonly walWriteSeconds: Distribution;
   readonly walSyncSeconds: Distribution;
   walBytes: number;
 }
 
-/** The log's files, and not those that are only being prepared. */
+/** The suffix of WAL segments. Files that are still being preallocated do not have it. */
 const SEGMENT_SUFFIX = ".wal";
 
 /**
@@ -55,7 +55,7 @@ function measuredFile(file: DiskFile, stats: DiskStats): DiskFile {
       await file.datasync();
       stats.walSyncSeconds.observe((performance.now() - startMs) / 1000);
     },
-    // The system does not say which part of the time went to the write: it counts as a sync.
+    // The system does not report how much of the time the write took, so all of it counts as sync time.
     async writeSynced(bytes, position) {
       const startMs = performance.now();
       await file.writeSynced(bytes, position);

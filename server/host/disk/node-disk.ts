@@ -4,16 +4,18 @@ import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { holdProcessLock } from "./process-lock.ts";
 
-/** Only the owner may see the data: etcd's PrivateFileMode and PrivateDirMode. */
+/** Only the owner may access the data, as with etcd's PrivateFileMode and PrivateDirMode. */
 const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
-/** POSIX IOV_MAX: more buffers than this go in several calls. */
+/** POSIX's IOV_MAX. A write with more buffers is split into several calls. */
 const MAX_BUFFERS_PER_CALL = 1024;
-/** `allocate` writes zeros in steps of this size, and syncs after some steps so that no single sync grows long. */
+/** `allocate` writes zeros in steps of this size, and syncs every few steps so that no single sync takes long. */
 const ZERO_STEP_BYTES = 1024 * 1024;
 const ZERO_STEPS_PER_SYNC = 8;
 
-/** Elsewhere O_DSYNC promises less than libuv's fdatasync: on macOS it leaves the bytes in the drive's cache. */
+/**
+ * On other systems, O_DSYNC guarantees less than libuv's fdatasync. On macOS, it leaves the data in the drive's cache.
+ */
 const HAS_SYNCED_WRITES = process.platform === "linux";
 
 const { O_CREAT, O_DSYNC, O_WRONLY, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
@@ -72,8 +74,9 @@ export const nodeDisk: Disk = {
 };
 
 /**
- * Why a folder cannot be made. On a disk that is read-only Node says that a parent is missing, and where a link leads to a
- * volume that is not mounted, that it is no folder.
+ * Finds the real reason why a folder could not be created, because Node's errors can be misleading. On a read-only
+ * disk, Node reports a missing parent. For a symbolic link to an unmounted volume, it reports that the path is not a
+ * directory.
  */
 async function diagnoseMkdirFailure(folder: string, error: unknown): Promise<unknown> {
   const parent = path.dirname(folder);
@@ -87,11 +90,11 @@ async function diagnoseMkdirFailure(folder: string, error: unknown): Promise<unk
   );
 }
 
-/** One open file. Calls may overlap; whoever needs an order awaits. */
+/** An open file. Calls may overlap, so a caller that needs them in order must await each one. */
 class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
-  /** A second one, with O_DSYNC, from the first synced write on. */
+  /** A second descriptor with O_DSYNC, which is opened at the first synced write. */
   #dsyncDescriptor: Promise<number | undefined> | undefined;
 
   constructor(file: string, descriptor: number) {
@@ -128,7 +131,10 @@ class NodeFile implements DiskFile {
     return (this.#dsyncDescriptor ??= this.#openDsyncDescriptor());
   }
 
-  /** By the first descriptor, not by the name, which may be another file's by now. Undefined: there is no /proc, or no descriptor left. */
+  /**
+   * Reopens the file with O_DSYNC through its first descriptor, because the path may refer to another file by now.
+   * Returns undefined if /proc is unavailable or the process is out of descriptors.
+   */
   async #openDsyncDescriptor(): Promise<number | undefined> {
     if (!HAS_SYNCED_WRITES) return undefined;
     const link = `/proc/self/fd/${String(this.#descriptor)}`;
@@ -136,7 +142,8 @@ class NodeFile implements DiskFile {
   }
 
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
-    // Not from Buffer's pool: the caller may keep it. Not zeroed: what was not read is cut off.
+    // The buffer does not come from Buffer's pool, because the caller may keep it. It need not be zeroed, because the
+    // result covers only the bytes that were read.
     const buffer = into ?? Buffer.allocUnsafeSlow(length);
     let filled = 0;
     while (filled < length) {
@@ -159,7 +166,10 @@ class NodeFile implements DiskFile {
     return stats.size;
   }
 
-  /** Node has no fallocate; zeros written are blocks reserved, and later writes need no new metadata. */
+  /**
+   * Preallocates the file by writing zeros, because Node has no fallocate. This reserves the blocks, so later writes
+   * need no metadata update.
+   */
   async allocate(size: number): Promise<void> {
     const zeros = new Uint8Array(ZERO_STEP_BYTES);
     let steps = 0;
@@ -171,7 +181,8 @@ class NodeFile implements DiskFile {
   }
 
   async fillHole(position: number, length: number): Promise<void> {
-    // An fdatasync that fails is about earlier writes too, and must not be passed over.
+    // Without O_DSYNC, the write would need an fdatasync. A failed fdatasync also affects earlier writes, so its error
+    // could not be ignored as it is below.
     if ((await this.#getDsyncDescriptor()) === undefined) return;
     try {
       await this.writeSynced(new Uint8Array(length), position);
@@ -190,7 +201,7 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** What is left of the buffers after a write that may have been short. */
+/** Returns the unwritten remainder of the buffers after a write that may have been short. */
 function skipBytes(buffers: readonly Uint8Array[], written: number): Uint8Array[] {
   let bytesToSkip = written;
   const remaining: Uint8Array[] = [];
@@ -204,7 +215,10 @@ function skipBytes(buffers: readonly Uint8Array[], written: number): Uint8Array[
   return remaining;
 }
 
-/** Callback functions of node:fs are quicker than fs/promises, and their errors get the path here. */
+/**
+ * Wraps a callback function of node:fs in a promise, and adds the path to its error. The callback functions are faster
+ * than fs/promises.
+ */
 function callFs<T = unknown>(
   operation: string,
   file: string,

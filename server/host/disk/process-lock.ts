@@ -24,10 +24,12 @@ export async function holdProcessLock(folder: string): Promise<DiskLock> {
   }
 }
 
-/** Nothing is ever written: no cache, the smallest write buffer. */
+/** The lock database is never written to, so it gets no cache and the smallest write buffer. */
 const MINIMAL_OPTIONS = { cacheSize: 0, writeBufferSize: 64 * 1024, maxFileSize: 1024 * 1024 };
 
-/** LevelDB's words: "IO error: lock …/LOCK: Resource temporarily unavailable" or "… already held by process". */
+/**
+ * Matches LevelDB's messages "IO error: lock …/LOCK: Resource temporarily unavailable" and "… already held by process".
+ */
 function isLockHeldError(error: unknown): boolean {
   return error instanceof Error && /lock .*LOCK: (Resource temporarily unavailable|already held)/.test(error.message);
 }

@@ -6,12 +6,15 @@ import type { Logger } from "../../ports/logger.ts";
 import { after, type RunningTimer } from "../../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 
-/** What is kept back on each volume for the log and the store: enough to end what has filled the disk, and to go on. */
+/**
+ * The space that is reserved on each file system for the WAL and the store. It is enough to keep running until the work
+ * that filled the disk has stopped.
+ */
 export const RESERVED_BYTES = 16 * 1024 * 1024;
 const PLACEHOLDER_FILE = "spare";
-/** How often it is tried to hold it again once it was needed. */
+/** How often to try to reserve the space again after it was released or could not be reserved. */
 const RETRY_MS = 30_000;
-/** What is left free by whatever can do without: this file, and a database that is received. */
+/** The space that optional writers leave free. These are the placeholder file and a snapshot that is being received. */
 const MIN_FREE_BYTES = 2 * 1024 * 1024;
 
 /**
@@ -23,13 +26,16 @@ export class ReservedSpace {
   readonly #disk: Disk;
   readonly #paths: readonly string[];
   readonly #logger: Logger;
-  /** Each counts by itself: one volume may have room while the other has none. */
+  /**
+   * The placeholder files that are allocated. Each is tracked separately, because one file system may have free space
+   * while the other is full.
+   */
   readonly #reservedPaths = new Set<string>();
   #reserving: Promise<void> | undefined;
   #releasing: Promise<void> | undefined;
   #timer: RunningTimer | undefined;
 
-  /** In each of the folders, which are on different volumes. */
+  /** Each folder gets its own placeholder file. The folders are on different file systems. */
   constructor(disk: Disk, folders: readonly string[], logger: Logger) {
     this.#disk = disk;
     this.#paths = folders.map((folder) => join(folder, PLACEHOLDER_FILE));
@@ -40,7 +46,7 @@ export class ReservedSpace {
     return this.#reservedPaths.size === this.#paths.length;
   }
 
-  /** Begins to hold the room, in the background; on a disk that is too full for it, later. */
+  /** Starts to reserve the space in the background. If the disk is too full, it retries later. */
   reserve(): void {
     if (this.#isReserved) return;
     this.#reserving ??= this.#allocateAll().finally(() => {
@@ -48,14 +54,20 @@ export class ReservedSpace {
     });
   }
 
-  /** Whether the room is held, if need be from now on: for work that may fill the disk. */
+  /**
+   * Reserves the space if necessary, and resolves with whether it is reserved. Call it before work that may fill the
+   * disk.
+   */
   async ensureReserved(): Promise<boolean> {
     this.reserve();
     await this.#reserving;
     return this.#isReserved;
   }
 
-  /** Resolves when the disk has the room back, also if somebody else has asked first. It is held again when there is enough. */
+  /**
+   * Frees the reserved space. Resolves once the space is free, even if another caller started the release. The space is
+   * reserved again when the disk has enough.
+   */
   release(): Promise<void> {
     return (this.#releasing ??= this.#remove().finally(() => {
       this.#releasing = undefined;
@@ -80,7 +92,7 @@ export class ReservedSpace {
         this.#reservedPaths.add(path);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        // Somebody else may have filled the disk meanwhile, and needs what this has taken so far.
+        // Another writer may have filled the disk in the meantime, and needs the space that was allocated so far.
         await this.#disk.remove(path).catch(() => undefined);
         this.#scheduleRetry();
       }
@@ -106,8 +118,8 @@ export class ReservedSpace {
 }
 
 /**
- * Lets a start on a full disk live on what the last process has kept for it. Whoever calls it has the lock of these folders,
- * so nobody else counts on the room.
+ * Frees the space that the previous process reserved if the disk is full, so that the member can start. The caller must
+ * hold the lock of these folders, which guarantees that no other process relies on the reserve.
  */
 export async function releaseReservedSpace(disk: Disk, folders: readonly string[], logger: Logger): Promise<void> {
   for (const folder of folders) {
@@ -123,7 +135,10 @@ function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
   logger.warn(message, { files, "spare-bytes": RESERVED_BYTES });
 }
 
-/** A disk on which the log's writes use the spare room before they fail. A failed sync is final, as everywhere. */
+/**
+ * Wraps a disk so that WAL writes use the reserved space before they fail on a full disk. As everywhere, a failed sync
+ * is not retried.
+ */
 export function diskWithReserve(disk: Disk, reservedSpace: Pick<ReservedSpace, "release">): Disk {
   return {
     ...disk,
@@ -135,7 +150,10 @@ export function diskWithReserve(disk: Disk, reservedSpace: Pick<ReservedSpace, "
   };
 }
 
-/** A received database fails before the disk is full, so that the log and the store do not meet the end of it. */
+/**
+ * Wraps the file of an incoming snapshot so that its writes fail before the disk is full. This leaves space for the WAL
+ * and the store.
+ */
 function fileWithFreeSpaceCheck(file: DiskFile): DiskFile {
   return {
     ...fileMethods(file),
@@ -147,7 +165,7 @@ function fileWithFreeSpaceCheck(file: DiskFile): DiskFile {
   };
 }
 
-/** The failure of somebody who leaves the last room to others. */
+/** Creates the ENOSPC error for an operation that fails early to leave the remaining disk space to others. */
 export function noSpaceError(): Error {
   return Object.assign(new Error("not enough free disk space"), { code: "ENOSPC" });
 }
@@ -158,7 +176,7 @@ function fileWithReserve(file: DiskFile, reservedSpace: Pick<ReservedSpace, "rel
       await write();
     } catch (error) {
       if (!(error instanceof DiskError && error.isFull)) throw error;
-      // Tried again even if there is nothing to release: the store may just have done so.
+      // Retry even if there is nothing to release, because the store may have just released the reserve.
       await reservedSpace.release();
       await write();
     }
@@ -166,7 +184,7 @@ function fileWithReserve(file: DiskFile, reservedSpace: Pick<ReservedSpace, "rel
   return {
     ...fileMethods(file),
     write: (buffers, position) => writeWithReserve(() => file.write(buffers, position)),
-    // Unlike a sync by itself this can be tried again: every byte that it is about is written anew.
+    // Unlike a separate sync, a synced write is safe to retry, because it rewrites every byte that it syncs.
     writeSynced: (bytes, position) => writeWithReserve(() => file.writeSynced(bytes, position)),
   };
 }

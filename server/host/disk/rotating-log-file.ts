@@ -1,9 +1,9 @@
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import { rotateLogFile, type BackupRules } from "./log-backups.ts";
 
-/** When a file is put aside, and what becomes of the ones that were. */
+/** The settings for when a log file is rotated and how its backups are kept. */
 export interface LogFileRotation extends BackupRules {
-  /** A file that the next line would make larger is put aside first. */
+  /** The file is rotated before a line that would make it larger than this. */
   readonly maxBytes: number;
 }
 
@@ -15,25 +15,31 @@ export interface LogFileRotation extends BackupRules {
 export class RotatingLogFile {
   readonly #path: string;
   readonly #rotation: LogFileRotation | undefined;
-  /** Undefined: it was closed, and could not be opened again. Its number may be another file's by now. */
+  /**
+   * Undefined if the file was closed and could not be reopened. The old descriptor number may belong to another file by
+   * then.
+   */
   #descriptor: number | undefined;
   #bytes = 0;
-  /** The last line is there in part. */
+  /** Whether the last line was written only partially. */
   #isTorn = false;
 
-  /** Opens it, at its end. Throws the system's error if it cannot be written. */
+  /** Opens the file for appending. Throws the system's error if the file is not writable. */
   constructor(path: string, rotation?: LogFileRotation) {
     this.#path = path;
     this.#rotation = rotation;
     this.#open();
   }
 
-  /** Appends a line, its end included. A line that a full disk does not take is lost, as with etcd: that is no reason to end. */
+  /**
+   * Appends a line, which must include its newline. If the disk is full, the line is dropped and the process keeps
+   * running, as in etcd.
+   */
   write(line: string): void {
     try {
       this.#append(Buffer.from(this.#isTorn ? `\n${line}` : line));
     } catch {
-      // The next line may find room.
+      // The disk may have space again for the next line.
     }
   }
 

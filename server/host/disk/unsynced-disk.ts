@@ -18,7 +18,7 @@ function unsyncedFile(file: DiskFile): DiskFile {
     ...fileMethods(file),
     writeSynced: (bytes, position) => file.write([bytes], position),
     datasync: () => Promise.resolve(),
-    // Blocks are reserved to make later syncs quick.
+    // Preallocating blocks only serves to speed up later syncs, so extending the file is enough.
     allocate: async (size) => {
       if ((await file.size()) < size) await file.truncate(size);
     },

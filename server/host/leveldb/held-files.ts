@@ -3,13 +3,19 @@ import { join } from "node:path";
 import { after, type RunningTimer } from "../../timers/after.ts";
 import { freeBytes } from "../disk/free-space.ts";
 
-/** Tables and logs. Never `LOCK`: to close any descriptor of it would end LevelDB's lock. */
+/**
+ * Matches LevelDB's table and log files. It must never match `LOCK`, because closing any descriptor of that file would
+ * release LevelDB's lock.
+ */
 const DELETED_BY_LEVELDB = /^\d+\.(?:ldb|log)$/;
 
 export interface HeldFilesOptions {
-  /** The newest files are held, which are the first to go. */
+  /** The maximum number of files to keep open. The newest files are preferred, because LevelDB deletes them soonest. */
   readonly maxFiles: number;
-  /** With less room on the disk nothing is held: a deleted file keeps its blocks until the next look. */
+  /**
+   * No files are kept open if the disk has less free space than this, because a deleted file keeps its blocks until the
+   * next refresh.
+   */
   readonly minFreeBytes: number;
   readonly refreshIntervalMs: number;
 }
@@ -34,14 +40,17 @@ export class HeldFiles {
     this.#scheduleRefresh();
   }
 
-  /** Resolves when the room of all files that have been deleted so far is free. Never rejects: the store does without this. */
+  /**
+   * Updates the set of open files. Resolves once the space of all files deleted so far has been freed. Never rejects,
+   * because the store also works without this optimization.
+   */
   refresh(): Promise<void> {
     return (this.#refreshing = this.#refreshing.then(async () =>
       this.#hold(await this.#listFilesToHold().catch(() => [])),
     ));
   }
 
-  /** Holds nothing any more. */
+  /** Closes all files and stops refreshing. */
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -61,7 +70,7 @@ export class HeldFiles {
     return names.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10)).slice(0, maxFiles);
   }
 
-  /** One file at a time: the pool's threads are counted. */
+  /** Closes and opens one file at a time, because the thread pool's size allows for only one such call. */
   async #hold(names: readonly string[]): Promise<void> {
     const namesToHold = new Set(names);
     for (const [name, file] of this.#held) {

@@ -7,7 +7,7 @@ import { asBuffer } from "./leveldown-bytes.ts";
 import { callLeveldown } from "./leveldown-database.ts";
 import { RECORDS, type ScanHistory } from "./scan-history.ts";
 
-/** Operations that are examined in one event-loop iteration. */
+/** The number of operations that are examined in one event-loop iteration. */
 const SLICE_OPERATIONS = 2000;
 
 /**

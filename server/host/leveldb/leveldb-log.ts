@@ -1,10 +1,10 @@
 import { crc32c } from "../../base/crc32c.ts";
 
-/** LevelDB's log comes in blocks; no record's part crosses their borders. */
+/** LevelDB's log consists of blocks of this size. A record fragment never crosses a block boundary. */
 export const LOG_BLOCK_BYTES = 32 * 1024;
-/** Checksum, length and type of a part. */
+/** The size of a fragment's header: checksum, length and type. */
 const HEADER_BYTES = 7;
-/** A record that is whole in one part, and the first part of a longer one. */
+/** Fragment types: a complete record, and the first and the last fragment of a longer one. */
 const [FULL, FIRST, LAST] = [1, 2, 4];
 const MASK_DELTA = 0xa282ead8;
 
@@ -19,12 +19,12 @@ export class LogInspector {
   #damageOffset: number | undefined;
   #hasGap = false;
 
-  /** Where the damage is, if later batches are there; undefined while the log is fit to be read. */
+  /** The offset of the damage if later batches follow it. Undefined as long as the log is safe to read. */
   get gapOffset(): number | undefined {
     return this.#hasGap ? this.#damageOffset : undefined;
   }
 
-  /** The next block; only the last may be short. */
+  /** Checks the next block. Only the last block may be short. */
   addBlock(bytes: Uint8Array): void {
     const start = this.#blockCount++ * LOG_BLOCK_BYTES;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -2,7 +2,9 @@
 import type { LevelDown } from "leveldown";
 import type { StoreOperation } from "../../backend/store.ts";
 
-/** leveldown's chained batch, beneath the checks that let it be written only once. */
+/**
+ * The internal methods of leveldown's chained batch. They bypass the check that allows a batch to be written only once.
+ */
 interface NativeBatch {
   _put(key: Uint8Array, value: Uint8Array): void;
   _del(key: Uint8Array): void;
@@ -22,13 +24,16 @@ export class LeveldownBatch {
     this.#batch = database.batch() as unknown as NativeBatch;
   }
 
-  /** Copies the row. */
+  /** Copies the operation into the batch. */
   add({ key, value }: StoreOperation): void {
     if (value === undefined) this.#batch._del(key);
     else this.#batch._put(key, value);
   }
 
-  /** Nothing may be added until it is done; then the batch is empty, also after a failure. */
+  /**
+   * Writes the batch. Nothing may be added until `done` is called. The batch is empty afterwards, even if the write
+   * failed.
+   */
   write(sync: boolean, done: (error?: Error | null) => void): void {
     this.#batch._write({ sync }, (error) => {
       this.#batch._clear();

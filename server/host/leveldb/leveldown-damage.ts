@@ -4,7 +4,7 @@ import { messageOf } from "../../base/message-of.ts";
 import { DAMAGE_ADVICE, DiskError } from "../../ports/disk-error.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 
-/** How LevelDB says that files are missing or do not hold what they should. */
+/** Matches LevelDB's error messages for missing or corrupt files. */
 const DAMAGE_PATTERN = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
 
 /**
@@ -31,7 +31,7 @@ export async function checkFiles(folder: string): Promise<void> {
   }
 }
 
-/** Of a store that LevelDB cannot open, says what to do as well. */
+/** Adds recovery advice to an error from opening the store if the error indicates damaged files. */
 export function withAdvice(error: unknown, folder: string): unknown {
   const cause = error instanceof DiskError ? error.cause : undefined;
   if (!DAMAGE_PATTERN.test(messageOf(cause))) return error;

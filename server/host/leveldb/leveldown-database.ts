@@ -2,12 +2,15 @@ import leveldownModule, { type LevelDown } from "leveldown";
 import { DiskError } from "../../ports/disk-error.ts";
 
 /**
- * The one place that loads leveldown. It is CommonJS whose typings speak of a default export that Node does
- * not see, hence the cast. Its prebuilt N-API binary needs no install script.
+ * The only place that loads leveldown. The cast is needed because it is a CommonJS module whose typings declare a
+ * default export that does not exist in Node. Its prebuilt N-API binary needs no install script.
  */
 const leveldown = leveldownModule as unknown as (location: string) => LevelDown;
 
-/** LevelDB's own settings. Compression is off by default: etcd stores values as they are, and so quota counts them. */
+/**
+ * LevelDB's settings. Compression is off by default, because etcd stores values uncompressed and the quota counts them
+ * at that size.
+ */
 export interface DatabaseOptions {
   readonly cacheSize?: number;
   readonly writeBufferSize?: number;
@@ -23,7 +26,8 @@ export interface DatabaseOptions {
  * the database is closed or the process exits.
  */
 export async function openDatabase(location: string, options: DatabaseOptions): Promise<LevelDown> {
-  // It would turn whatever is no Buffer into text, while its native part takes any array of bytes.
+  // By default, leveldown converts anything that is not a Buffer to a string, although its native code accepts any byte
+  // array.
   const database = Object.assign(leveldown(location), { _serializeKey: identity, _serializeValue: identity });
   await callLeveldown("open", location, (done) => database.open({ ...options }, done));
   return database;
@@ -33,7 +37,7 @@ function identity(bytes: unknown): unknown {
   return bytes;
 }
 
-/** Turns one callback of leveldown into a promise whose error names operation and folder. */
+/** Wraps a leveldown call in a promise. Its error includes the operation and the folder. */
 export function callLeveldown<T = unknown>(
   operation: string,
   location: string,
@@ -47,7 +51,7 @@ export function callLeveldown<T = unknown>(
   });
 }
 
-/** LevelDB passes on the system's words without the short name by which others know what they mean. */
+/** Maps system error messages to errno codes. LevelDB reports only the message, but callers check the code. */
 const ERROR_CODES: readonly (readonly [text: string, code: string])[] = [
   ["No space left on device", "ENOSPC"],
   ["Disk quota exceeded", "EDQUOT"],

@@ -11,16 +11,16 @@ export interface ScanOptions {
   readonly folder: string;
   readonly range: StoreRange;
   readonly open: (span: KeySpan) => LevelDownIterator;
-  /** The write that was under way when the scan was opened. It is part of the view. */
+  /** The write that was in progress when the scan was opened. The scan's view includes it. */
   readonly pendingWrite: Promise<void> | undefined;
-  /** Runs a read when it has its place in libuv's pool and the database is open. */
+  /** Runs a read once a slot in libuv's thread pool is available and the database is open. */
   readonly read: <T>(read: () => Promise<T>) => Promise<T>;
   readonly onClosed: (scan: LeveldownScan) => void;
-  /** Throws it again. */
+  /** Reports a read error and rethrows it. */
   readonly onUnreadable: (error: unknown) => never;
 }
 
-/** An iterator, and where its range ends. */
+/** An iterator and the end of its range. */
 interface Cursor {
   readonly iterator: LevelDownIterator;
   readonly to: ByteString | undefined;
@@ -51,14 +51,14 @@ export class LeveldownScan implements StoreScan {
     this.#position = this.history.span.from;
   }
 
-  /** Resolves when the scan is closed and LevelDB keeps nothing for it. */
+  /** Resolves when the scan is closed and LevelDB holds no resources for it. */
   get closed(): Promise<void> {
     return this.#closed.promise;
   }
 
   async next(byteLimit: number): Promise<readonly StoreRow[]> {
     await this.#options.pendingWrite;
-    // The rows of the slices before are garbage by now.
+    // The rows of the previous slices are garbage by now.
     collectYoungAfter(byteLimit);
     for (;;) {
       const from = this.#position;
@@ -74,12 +74,12 @@ export class LeveldownScan implements StoreScan {
     const current = await this.#currentRows(from, byteLimit);
     this.#throwIfAborted();
     const slice = this.history.undo(current.rows, { from, to: current.next }, byteLimit);
-    // The iterator is ahead of the scan.
+    // The iterator has read further than the scan has returned, so it cannot be reused.
     if (slice.next !== current.next) void this.release();
     return slice;
   }
 
-  /** The rows as they are now, without the records that were appended since the scan was opened. */
+  /** Reads the current rows, except for the records that were appended after the scan was opened. */
   async #currentRows(from: ByteString, byteLimit: number): Promise<ScanSlice> {
     const { span, appendedFrom } = this.history;
     if (this.history.isAppended(from)) {
@@ -119,7 +119,7 @@ export class LeveldownScan implements StoreScan {
     this.#position = from ? byteString(from) : this.history.span.from;
   }
 
-  /** Gives up the view: further reads fail with a ScanCutError. */
+  /** Discards the scan's view. Further reads fail with a `ScanCutError`. */
   abort(): void {
     this.#isAborted = true;
     this.history.clear();
@@ -164,8 +164,9 @@ function readRows(
 }
 
 /**
- * Takes what the iterator has read ahead, as many rows as are wanted, and returns how many bytes of them are left. leveldown would hand
- * out each in a turn of its own, which costs more than the row itself; it keeps them from the last to the first, value before key.
+ * Moves rows from the iterator's read-ahead cache to `rows` until the byte budget is used up, and returns the remaining
+ * budget. leveldown would deliver each row in a separate callback, which costs more than the row itself. The cache
+ * holds the rows in reverse order, each value before its key.
  */
 function takeReadAhead(iterator: LevelDownIterator, rows: StoreRow[], bytesLeft: number): number {
   const { cache } = iterator as { readonly cache?: unknown };

@@ -21,28 +21,32 @@ import { noSpaceError, RESERVED_BYTES, type ReservedSpace } from "../disk/reserv
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
 /**
- * Reads that may be in libuv's pool at a time. Besides them there are at most one write, one compaction and one call
- * of `held-files`, so a pool of MAX_CONCURRENT_READS + 3 + (whatever syncs the WAL) never lets a sync queue behind the store.
+ * The maximum number of reads in libuv's thread pool at a time. Besides them, the store runs at most one write, one
+ * compaction and one call from `held-files`. With MAX_CONCURRENT_READS + 3 threads plus those that sync the WAL, a WAL
+ * sync therefore never queues behind the store.
  */
 export const MAX_CONCURRENT_READS = 2;
 
-/** How far a scan reads ahead in one go through the pool. */
+/** How many bytes a scan reads ahead in one thread pool call. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
-/** What LevelDB takes over of a batch in one turn of the event loop: 2000 rows, or fewer large ones. */
+/** How much of a batch is copied to LevelDB in one event-loop iteration: 2000 rows, or fewer if they are large. */
 const SLICE_BYTES = 4 * 1024 * 1024;
 const MIN_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
-/** Beyond every key: ours begin with a bucket's name in ASCII. */
+/** Sorts after every key, because all keys begin with a bucket name in ASCII. */
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
-/** A scan that would have to keep more former rows is cut. Compactions wait for scans long before that (`replica/store/compactor`). */
+/**
+ * A scan is aborted if its history of replaced rows grows beyond this. Compactions wait for scans long before that
+ * point (`replica/store/compactor`).
+ */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
 const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 
-/** What a running member adds; commands do without. */
+/** Options that only a running member needs. Command-line tools omit them. */
 export interface MemberStoreOptions {
   /** Released when the disk is full. */
   readonly reservedSpace: ReservedSpace;
-  /** The store cannot be read: nothing that it says can be trusted any more. */
+  /** Called when a read fails. The store's contents cannot be trusted after that. */
   readonly onUnreadable: (error: unknown) => void;
 }
 
@@ -78,17 +82,20 @@ class LeveldownStore implements Store {
   readonly #lookups = new Set<Promise<unknown>>();
   #heldFiles: HeldFiles | undefined;
   #database: LevelDown;
-  /** For all writes of one slice; a large one would leave its memory in it for good. */
+  /**
+   * The batch that is reused for all writes that fit in one slice. A large write gets its own batch, because this one
+   * would keep the memory forever.
+   */
   #smallBatch: LeveldownBatch;
   #reopening: Promise<void> | undefined;
-  /** The write that is under way. It never rejects. */
+  /** The write in progress. The promise never rejects. */
   #pendingWrite: Promise<void> | undefined;
-  /** Resolves when no snapshot is left that is older than the last write. */
+  /** Resolves when all snapshots that are older than the last write have been released. */
   #snapshotsReleased: Promise<void> = Promise.resolve();
   #lastWrite: Promise<void> = Promise.resolve();
   #hasUnsynced = false;
   #isClosed = false;
-  /** Why the database was last opened again. */
+  /** The error that last caused the database to be reopened. */
   #lastFailure: unknown;
 
   constructor(folder: string, database: LevelDown, memberOptions: MemberStoreOptions | undefined) {
@@ -128,7 +135,10 @@ class LeveldownStore implements Store {
     }
   }
 
-  /** Waits outside the gate while the database is opened again. */
+  /**
+   * Runs a read under the semaphore. While the database is being reopened, the read waits without holding the
+   * semaphore.
+   */
   async #read<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.#reopening;
@@ -137,7 +147,10 @@ class LeveldownStore implements Store {
     }
   }
 
-  /** Reads that outlive the store fail, and mean nothing. */
+  /**
+   * Reports a failed read and rethrows the error. Failures after the store has closed are expected, so they are not
+   * reported.
+   */
   #reportUnreadable(error: unknown): never {
     if (!this.#isClosed) this.#memberOptions?.onUnreadable(error);
     throw error;
@@ -167,12 +180,15 @@ class LeveldownStore implements Store {
     for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.abort();
   }
 
-  /** LevelDB must not be called once it closes: that ends the process. */
+  /**
+   * Runs a write after all earlier ones. Rejects if the store is closed, because calling LevelDB while it closes
+   * crashes the process.
+   */
   #enqueueWrite(write: () => Promise<void>): Promise<void> {
     if (this.#isClosed) return Promise.reject(this.#closedError("write"));
     const writing = this.#lastWrite.then(() => this.#snapshotsReleased).then(write);
     this.#lastWrite = writing;
-    // Whoever waits for this very write sees the failure; the chain alone must not count as unhandled.
+    // The caller of this write sees the failure. The chained promise must not cause an unhandled rejection.
     writing.catch(() => {});
     return writing;
   }
@@ -182,7 +198,8 @@ class LeveldownStore implements Store {
     try {
       await this.#writeBatch(operations, sync);
     } catch (error) {
-      // What came before is in the log. A batch that is there in part goes when that is read, and is written anew.
+      // A synced write can be retried, because all earlier writes are in LevelDB's log. Reopening discards a partially
+      // written batch, which is then written again.
       if (!sync) throw error;
       await this.#recoverFromFullDisk(error);
       await this.#writeBatch(operations, sync);
@@ -190,7 +207,7 @@ class LeveldownStore implements Store {
     if (!sync) this.#hasUnsynced = true;
   }
 
-  /** One atomic batch. LevelDB takes over its rows on the event loop: with many, others have their turn in between. */
+  /** Writes one atomic batch. Rows are copied to LevelDB on the event loop, so a large batch yields between slices. */
   async #writeBatch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
     const isLarge = operations.reduce((bytes, operation) => bytes + operationCost(operation), 0) > SLICE_BYTES;
     const batch = isLarge ? new LeveldownBatch(this.#database) : this.#smallBatch;
@@ -237,20 +254,21 @@ class LeveldownStore implements Store {
   async compact(range: StoreRange): Promise<void> {
     await this.#reopening;
     await this.#snapshotsReleased;
-    // It writes before it deletes: with nothing in reserve a full disk would be the end.
+    // A compaction writes new files before it deletes old ones. Without the reserve, filling the disk would be fatal.
     if (this.#memberOptions && !(await this.#memberOptions.reservedSpace.ensureReserved()))
       throw new DiskError("compact", this.#folder, noSpaceError());
     if (this.#isClosed) throw this.#closedError("compact");
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
     const databaseBefore = this.#database;
     await callLeveldown("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
-    // If that fails, the files go a little later.
+    // If this fails, the files are just deleted a little later.
     if (this.#scans.size > 0) this.#freeAfterScans().catch(() => {});
     await this.#heldFiles?.refresh();
-    // LevelDB tells nobody that this has failed. It shows in the next write: one that deletes what is not there.
+    // LevelDB does not report a failed compaction, but the next write fails. Deleting a nonexistent key therefore
+    // reveals the failure.
     let failure: unknown;
     await this.#enqueueWrite(async () => {
-      // A write that came meanwhile has met it.
+      // If the database was reopened, a concurrent write has already hit the failure.
       if (this.#database !== databaseBefore) failure = this.#lastFailure;
       try {
         await this.#writeBatch([{ key: LAST_KEY, value: undefined }], false);
@@ -262,7 +280,10 @@ class LeveldownStore implements Store {
     if (failure !== undefined) throw failure;
   }
 
-  /** The files that scans still read stay after a compaction, and LevelDB looks at them again only when it next writes a table. */
+  /**
+   * Frees the files that a compaction had to keep for open scans. LevelDB deletes them only when it next writes a
+   * table, so this flushes the write buffer once the scans have closed.
+   */
   async #freeAfterScans(): Promise<void> {
     await Promise.all([...this.#scans].map((scan) => scan.closed));
     await this.#enqueueWrite(() => this.#flushWriteBuffer());
@@ -276,13 +297,16 @@ class LeveldownStore implements Store {
     return (await freeBytes(this.#folder)) >= bytes + 2 * RESERVED_BYTES;
   }
 
-  /** After a failure for want of room; any other is final, and so is one that stays. */
+  /**
+   * Reopens the database if a write failed because the disk is full. Rethrows any other error. If reopening fails too,
+   * the failure is permanent.
+   */
   async #recoverFromFullDisk(cause: unknown): Promise<void> {
     if (!(cause instanceof DiskError) || !cause.isFull) throw cause;
     this.#lastFailure = cause;
     const reopening = this.#reopen();
     this.#reopening = reopening;
-    // Whoever reads waits for it, and fails with it.
+    // Readers wait for this promise and receive its failure.
     reopening.catch(() => {});
     await reopening;
     this.#reopening = undefined;
@@ -291,12 +315,12 @@ class LeveldownStore implements Store {
   async #reopen(): Promise<void> {
     await this.#releaseSnapshots();
     await callLeveldown("close", this.#folder, (done) => this.#database.close(done));
-    // The opening deletes half-written files, needs their room, and uses their names again.
+    // Reopening deletes half-written files, needs their space and reuses their names, so they must not be held open.
     await this.#heldFiles?.stop();
     await this.#memberOptions?.reservedSpace.release();
     this.#database = await openDatabase(this.#folder, storeOptions());
     this.#smallBatch = new LeveldownBatch(this.#database);
-    // What had filled the disk may have been our own half-written files.
+    // The store's own half-written files may have filled the disk, so there may be space for the reserve again.
     this.#memberOptions?.reservedSpace.reserve();
     this.#holdFiles();
   }
@@ -320,7 +344,7 @@ class LeveldownStore implements Store {
   }
 }
 
-/** LevelDB deletes files behind our back. */
+/** Returns a file's size, or 0 if it is gone. LevelDB can delete files at any time. */
 async function fileSize(file: string): Promise<number> {
   const stats = await fs.stat(file).catch(() => undefined);
   return stats?.size ?? 0;

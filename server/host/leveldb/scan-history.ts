@@ -3,13 +3,13 @@ import type { StoreRange, StoreRow } from "../../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
 import { SortedMap } from "../../base/sorted-map.ts";
 
-/** The bucket `key`. Nearly all writes append to it. */
+/** The key range of the `key` bucket. Nearly all writes append to it. */
 export const RECORDS = {
   from: byteString(bucketRange("key").from),
   to: byteString(bucketRange("lease").from),
 } as const;
 
-/** The memory that a kept row takes besides its bytes. */
+/** The memory that a saved row needs in addition to its key and value. */
 const ROW_OVERHEAD_BYTES = 150;
 
 /** A half-open range of keys; `to` undefined means "to the end". */
@@ -40,12 +40,12 @@ export class ScanHistory {
     this.span = { from: byteString(from), to: to && byteString(to) };
   }
 
-  /** The memory that it holds. */
+  /** The memory that the history uses. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Whether the row's value must be kept before the row is written. */
+  /** Checks whether the row's value must be saved before the row is written. */
   needs(key: ByteString): boolean {
     const { from, to } = this.span;
     return key >= from && (to === undefined || key < to) && !this.isAppended(key) && !this.#previousValues.get(key);
@@ -65,7 +65,9 @@ export class ScanHistory {
     this.#bytes = 0;
   }
 
-  /** Turns the current rows of a span into the former ones. Stops early once it has put back `byteLimit` bytes. */
+  /**
+   * Restores the current rows of a span to their earlier values. Stops early once it has restored `byteLimit` bytes.
+   */
   undo(current: readonly StoreRow[], { from, to }: KeySpan, byteLimit: number): ScanSlice {
     const changed: (readonly [ByteString, Uint8Array | undefined])[] = [];
     let bytes = 0;

@@ -18,9 +18,9 @@ const TABLE_MEMORY_SHARE = 1 / 32;
 export function storeOptions(memoryBytes = machineMemoryBytes(), openFiles = openFilesMax()): DatabaseOptions {
   const unmappedTables = Math.min((memoryBytes * TABLE_MEMORY_SHARE) / TABLE_BYTES, openFiles * TABLE_FILES_SHARE);
   return {
-    // The value cache and the kernel's page cache already hold what a larger one would.
+    // The value cache and the kernel's page cache already hold the data that a larger block cache would.
     cacheSize: 4 * MIB,
-    // Memory holds two of them. Records arrive in the order of their keys, so more files on level 0 cost little.
+    // Up to two write buffers are in memory. Records arrive in key order, so additional files on level 0 cost little.
     writeBufferSize: 4 * MIB,
     maxFileSize: 8 * MIB,
     // Each block costs a system call when it is written, and an entry in its table's index.

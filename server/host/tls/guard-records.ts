@@ -1,6 +1,9 @@
 import type { TLSSocket } from "node:tls";
 
-/** Libraries change keys after gigabytes, and send two tickets. */
+/**
+ * The limit on key updates and session tickets per window. TLS libraries update keys only after gigabytes of data, and
+ * send two tickets.
+ */
 const MAX_MESSAGES = 32;
 const WINDOW_MS = 10_000;
 

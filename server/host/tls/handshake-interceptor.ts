@@ -2,9 +2,12 @@ import { readSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { after, type RunningTimer } from "../../timers/after.ts";
 
-/** As long as Node's own server waits for a handshake. */
+/** The same timeout as in Node's own TLS server. */
 const HANDSHAKE_TIMEOUT_MS = 120_000;
-/** Each pause is this much longer than the last: a handshake takes a fifth longer at most, and a silent one costs 60 reads. */
+/**
+ * The factor by which each pause between polls grows. Polling makes a handshake at most a fifth slower, and a silent
+ * connection costs 60 reads.
+ */
 const BACKOFF = 1.2;
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 
@@ -19,11 +22,11 @@ interface TlsHandle {
 }
 
 export interface InterceptorOptions {
-  /** Input that has been read already, and has had its turn. */
+  /** Input that was read before the handshake began. It has already been counted against the time budget. */
   readonly initialInput?: Buffer | undefined;
-  /** Resolves when so many more bytes of input may be worked on. */
+  /** Resolves when this many more bytes of input may be processed. */
   readonly waitForBudget?: ((bytes: number) => Promise<void>) | undefined;
-  /** Gives OpenSSL what it may see of the input. Throws to end the connection. */
+  /** Screens the input and forwards the accepted bytes to OpenSSL. Throws to close the connection. */
   readonly screen: (input: Buffer, forward: (bytes: Buffer) => void) => void;
 }
 
@@ -51,11 +54,12 @@ export class HandshakeInterceptor {
     const handle = this.#handle();
     if (!handle) return;
     handle.readStop();
-    // Node starts reading unless it believes that it has.
+    // Node starts reading by itself unless this flag is already set.
     handle.reading = true;
     const { onerror } = handle;
-    // OpenSSL's own check of the chain, whose verdict nobody asks, leaves its errors behind, and Node would fail the next read with them.
-    // A handshake that has failed says so in the name of the SSL library.
+    // OpenSSL's own chain verification, whose result is ignored, leaves errors in its error queue, and Node would fail
+    // the next read with them. Those errors are dropped here. A real handshake failure is reported as an error of the
+    // SSL library.
     // oxlint-disable-next-line unicorn/prefer-add-event-listener -- a handle has no listeners
     handle.onerror = (error) => {
       if (!this.#isIntercepting || error.library === undefined || error.message.includes("SSL routines"))
@@ -69,14 +73,14 @@ export class HandshakeInterceptor {
   async #run(): Promise<void> {
     const { initialInput, waitForBudget, screen } = this.#options;
     const forward = (bytes: Buffer): void => this.#handle()?.receive(bytes);
-    // The socket's owner adds its listeners first.
+    // Let the socket's owner add its listeners first.
     await Promise.resolve();
     if (initialInput) screen(initialInput, forward);
     for (let handle = this.#handle(); handle; handle = this.#handle()) {
       if (!this.#isIntercepting) return;
       const input = readAvailable(handle.fd);
       if (input === undefined) await this.#pause();
-      // Node finds the end of the input, too.
+      // Node detects the end of the input itself once it resumes reading.
       else if (input.length === 0) this.#release();
       else {
         await (waitForBudget ? waitForBudget(input.length) : new Promise(setImmediate));
@@ -94,7 +98,7 @@ export class HandshakeInterceptor {
 
   #release(): void {
     this.#isIntercepting = false;
-    // Clears those errors.
+    // This call clears the errors that chain verification left in OpenSSL's queue.
     this.#socket.getX509Certificate();
     this.#handle()?.readStart();
   }
@@ -105,7 +109,9 @@ export class HandshakeInterceptor {
   }
 }
 
-/** Undefined: nothing has come yet. Empty: nothing will. */
+/**
+ * Reads without blocking. Returns undefined if no data is available yet, and an empty buffer at the end of the input.
+ */
 function readAvailable(fd: number): Buffer | undefined {
   try {
     return Buffer.from(scratch.subarray(0, readSync(fd, scratch)));

@@ -1,6 +1,6 @@
 import { RECORD_HEADER_BYTES, type RecordDecrypter } from "./record-decrypter.ts";
 
-/** Types of records and of handshake messages (RFC 8446 §5.1, §4; RFC 8879 §4). */
+/** TLS record types and handshake message types (RFC 8446 §5.1, §4; RFC 8879 §4). */
 const CHANGE_CIPHER_SPEC = 20;
 const HANDSHAKE = 22;
 const APPLICATION_DATA = 23;
@@ -11,23 +11,32 @@ const FINISHED = 20;
 const COMPRESSED_CERTIFICATE = 25;
 const MESSAGE_HEADER_BYTES = 4;
 
-/** What a handshake may bring: OpenSSL takes 100 KiB of certificates, and the smallest usual record has 512 bytes. */
+/**
+ * The size limits of a handshake. OpenSSL accepts 100 KiB of certificates, and the smallest common record size is 512
+ * bytes.
+ */
 const MAX_BYTES = 192 * 1024;
 const MAX_RECORDS = 256;
 
-/** Extensions of a hello with lists of names (status_request, certificate_authorities): OpenSSL keeps fifty times their size. */
+/**
+ * The ClientHello extensions that contain lists of names (status_request, certificate_authorities). OpenSSL uses fifty
+ * times their size in memory.
+ */
 const NAME_LIST_EXTENSIONS: ReadonlySet<number> = new Set([5, 47]);
 const MAX_NAME_LIST_BYTES = 4096;
-/** A hello with keys that withstand quantum computers has 2 to 4 KiB. OpenSSL takes 128 KiB, and 40 ms for them. */
+/** A ClientHello with post-quantum keys is 2 to 4 KiB. OpenSSL accepts 128 KiB, which takes it 40 ms to process. */
 const MAX_HELLO_BYTES = 16 * 1024;
 
 const TOO_LONG = "tls: handshake is too long";
 const UNEXPECTED = "local error: tls: unexpected message";
 
 export interface ScreenHooks {
-  /** For what the other side encrypts in its handshake; undefined before TLS 1.3 is agreed on. */
+  /**
+   * Creates the decrypter for the remote side's handshake records. Returns undefined unless TLS 1.3 has been
+   * negotiated.
+   */
   readonly createDecrypter: () => RecordDecrypter | undefined;
-  /** Is given the other side's certificates in DER, its own first. Throws to refuse them. */
+  /** Receives the remote side's certificates in DER, leaf first. Throws to reject them. */
   readonly onCertificates: (chain: readonly Buffer[]) => void;
 }
 
@@ -38,7 +47,7 @@ export interface ScreenHooks {
  */
 export class HandshakeScreen {
   readonly #hooks: ScreenHooks;
-  /** The beginnings of a record and of a message. */
+  /** The incomplete record and the incomplete handshake message received so far. */
   #partialRecord: Buffer = Buffer.alloc(0);
   #partialMessage: Buffer = Buffer.alloc(0);
   #decrypt: RecordDecrypter | undefined;
@@ -50,7 +59,10 @@ export class HandshakeScreen {
     this.#hooks = hooks;
   }
 
-  /** Passes the input on record by record, since one brings the keys for the next. Throws if it is refused or is no handshake. */
+  /**
+   * Screens the input and forwards it one record at a time, because one record can establish the keys for the next.
+   * Throws if the handshake is rejected or the input is not a TLS handshake.
+   */
   feed(input: Buffer, forward: (bytes: Buffer) => void): void {
     this.#byteCount += input.length;
     if (this.#byteCount > MAX_BYTES) throw new Error(TOO_LONG);
@@ -64,7 +76,9 @@ export class HandshakeScreen {
     this.#partialRecord = Buffer.from(rest);
   }
 
-  /** How many bytes may pass; 0: the first record is not whole yet. */
+  /**
+   * Screens the first record and returns how many bytes may be forwarded. Returns 0 if the record is still incomplete.
+   */
   #screenRecord(input: Buffer): number {
     const type = input.readUInt8(0);
     if (type < CHANGE_CIPHER_SPEC || type > APPLICATION_DATA)
@@ -78,7 +92,7 @@ export class HandshakeScreen {
 
   #readRecord(outerType: number, record: Buffer): void {
     const decrypt = this.#decrypt ?? this.#hooks.createDecrypter();
-    // A message does not span a change of keys, and nothing is plain after one.
+    // A message must not span a key change, and all records after a key change must be encrypted.
     if (
       (decrypt !== this.#decrypt && this.#partialMessage.length > 0) ||
       outerType !== (decrypt ? APPLICATION_DATA : HANDSHAKE)
@@ -96,7 +110,7 @@ export class HandshakeScreen {
       if (rest[0] === COMPRESSED_CERTIFICATE) throw new Error(UNEXPECTED);
       if (rest[0] === CLIENT_HELLO) checkHello(body);
       if (rest[0] === CERTIFICATE) this.#hooks.onCertificates(parseCertificateList(body, this.#decrypt !== undefined));
-      // OpenSSL takes no certificates after any of these.
+      // OpenSSL accepts no certificates after any of these messages.
       if (rest[0] === CERTIFICATE || rest[0] === CLIENT_KEY_EXCHANGE || rest[0] === FINISHED) {
         this.#isScreeningDone = true;
         this.#partialMessage = Buffer.alloc(0);
@@ -108,7 +122,10 @@ export class HandshakeScreen {
   }
 }
 
-/** Version and random, session id, cipher suites and compression methods stand before the extensions (RFC 8446 §4.1.2). */
+/**
+ * Checks the size of a ClientHello and of its name lists. The version, random, session ID, cipher suites and
+ * compression methods precede the extensions (RFC 8446 §4.1.2).
+ */
 function checkHello(body: Buffer): void {
   if (body.length > MAX_HELLO_BYTES) throw new Error(TOO_LONG);
   const tail = [1, 2, 1].reduce((rest, lengthBytes) => readVector(rest, lengthBytes)[1], body.subarray(2 + 32));
@@ -120,7 +137,10 @@ function checkHello(body: Buffer): void {
   }
 }
 
-/** RFC 5246 §7.4.2. TLS 1.3 adds a context to the list and extensions to each entry (RFC 8446 §4.4.2). */
+/**
+ * Parses a Certificate message (RFC 5246 §7.4.2). TLS 1.3 adds a context to the list and extensions to each entry (RFC
+ * 8446 §4.4.2).
+ */
 function parseCertificateList(body: Buffer, isTls13: boolean): readonly Buffer[] {
   const chain: Buffer[] = [];
   let [list] = readVector(isTls13 ? readVector(body, 1)[1] : body, 3);
@@ -132,7 +152,7 @@ function parseCertificateList(body: Buffer, isTls13: boolean): readonly Buffer[]
   return chain;
 }
 
-/** Splits off what stands behind a length of so many bytes. */
+/** Reads a vector with a length prefix of `lengthBytes` bytes. Returns its content and the bytes that follow it. */
 function readVector(bytes: Buffer, lengthBytes: number): readonly [content: Buffer, rest: Buffer] {
   const end = bytes.length < lengthBytes ? Infinity : lengthBytes + bytes.readUIntBE(0, lengthBytes);
   if (end > bytes.length) throw new Error("local error: tls: error decoding message");

@@ -10,7 +10,7 @@ const verifiedChains = new WeakMap<TLSSocket, readonly Certificate[]>();
 
 export interface ScreeningOptions extends Omit<InterceptorOptions, "screen"> {
   readonly remoteSide: "client" | "server";
-  /** Undefined: anybody may vouch. */
+  /** If undefined, certificates from any issuer are accepted. */
   readonly verifier: CertificateVerifier | undefined;
 }
 
@@ -44,13 +44,15 @@ export function screenCertificates(
 }
 
 /**
- * After the handshake, and once: the certificates that the judge has let pass, the other side's own first. None unless that is
- * the very one whose key OpenSSL has seen proof of. So a mistake in reading the handshake lets nobody in.
+ * Returns the certificates that the verifier accepted, leaf first. Call it only once, after the handshake.
+ *
+ * The result is empty unless the leaf is the same certificate for which OpenSSL saw proof of the private key. A bug in
+ * the handshake parser therefore cannot authenticate an attacker.
  */
 export function provenCertificates(socket: TLSSocket): readonly Certificate[] {
   const presented = verifiedChains.get(socket) ?? [];
   verifiedChains.delete(socket);
-  // An empty object without a certificate, and null once the socket is closed, whatever the types say.
+  // Despite its type, this returns an empty object if there is no certificate, and null once the socket is closed.
   const handshakeLeaf = (socket.getPeerCertificate() as { readonly raw?: Buffer } | null)?.raw;
   return handshakeLeaf && presented[0]?.x509.raw.equals(handshakeLeaf) === true ? presented : [];
 }

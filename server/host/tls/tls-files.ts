@@ -16,15 +16,15 @@ import { ReloadingTlsMaterial, TlsFileError, type TlsProtocol } from "./tls-mate
  * and `clientTls` below turn them into connections. The names follow etcd's flags.
  */
 export interface TlsFiles extends TlsProtocol, CertificateRules {
-  /** What is shown to whoever connects. */
+  /** The certificate that this port presents on incoming connections. */
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
-  /** What is shown when this side connects; where absent, the same. */
+  /** The certificate for outgoing connections. Defaults to `certFile`. */
   readonly clientCertFile?: string | undefined;
   readonly clientKeyFile?: string | undefined;
-  /** Who vouches for the other side; where absent, the authorities that the system trusts. */
+  /** The CAs that verify the remote side. Defaults to the system's CAs. */
   readonly trustedCaFile?: string | undefined;
-  /** Whether whoever connects has to show a certificate; a trusted CA asks for that as well, as in etcd. */
+  /** Whether clients must present a certificate. As in etcd, setting `trustedCaFile` also requires one. */
   readonly clientCertAuth?: boolean | undefined;
 }
 
@@ -35,7 +35,7 @@ export class ServerTls {
   readonly #verifier: CertificateVerifier;
   readonly #checkClient: ReturnType<typeof createClientCheck>;
 
-  /** Throws a TlsFileError. */
+  /** Throws a TlsFileError if a file is unusable. */
   constructor(files: TlsFiles, logger: Logger) {
     const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
     this.#material = new ReloadingTlsMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
@@ -45,18 +45,18 @@ export class ServerTls {
   }
 
   /**
-   * Begins the handshake of a connection; each later step of it waits for `turn`. The result emits "secure" when that is done, and
-   * has to pass `refusalOf` then.
+   * Starts the TLS handshake on a connection. Each later step of the handshake waits for `waitForBudget`. The returned
+   * socket emits "secure" when the handshake is complete, and the caller must then check it with `verifyPeer`.
    */
   accept(tcpSocket: Socket, protocols: readonly string[], waitForBudget: (bytes: number) => Promise<void>): TLSSocket {
-    // Node would give it to OpenSSL unseen.
+    // Take the buffered input first, because Node would pass it to OpenSSL without screening.
     const initialInput = bufferedInput(tcpSocket);
     const socket = new TLSSocket(tcpSocket, {
       isServer: true,
       secureContext: this.#material.freshContext(),
       ALPNProtocols: [...protocols],
       requestCert: this.#requiresClientCertificate,
-      // OpenSSL has other rules than the judge.
+      // The verifier decides instead, because OpenSSL's rules differ from Go's.
       rejectUnauthorized: false,
     });
     // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
@@ -67,7 +67,10 @@ export class ServerTls {
     return socket;
   }
 
-  /** Why whoever has connected is refused; undefined: welcome. To be asked once, before anything is done for them. */
+  /**
+   * Returns the reason for rejecting the client, or undefined if it is accepted. Call it once, before serving the
+   * connection.
+   */
   async verifyPeer(socket: TLSSocket): Promise<string | undefined> {
     if (!this.#requiresClientCertificate) return undefined;
     const presented = provenCertificates(socket);
@@ -76,10 +79,13 @@ export class ServerTls {
   }
 }
 
-/** Opens a connection that is secured; whom it leads to is known before anything is sent. */
+/** Opens a TLS connection. The server is verified before any data is sent. */
 export type TlsConnect = (options: ConnectionOptions) => TLSSocket;
 
-/** The connecting side of TLS, with what is in the files when a connection begins. Throws a TlsFileError. */
+/**
+ * Creates the client side of TLS. Each new connection uses the current contents of the files. Throws a TlsFileError if
+ * a file is unusable.
+ */
 export function clientTls(
   files: TlsFiles,
   logger: Logger,
@@ -97,17 +103,18 @@ export function clientTls(
   const verifier = isVerified ? new CertificateVerifier(material, SERVER) : undefined;
   return (options) => {
     const secureContext = material.freshContext();
-    // With an impossible path the socket fails at once. Naming a server on it would throw, and leave its error to nobody.
+    // With an invalid path, the socket fails immediately. Setting a server name on it would then throw and leave the
+    // socket's error unhandled.
     const servername = options.path ? undefined : options.servername;
-    // A session that is taken up again shows no certificates.
+    // Sessions are never resumed, because the server presents no certificates in a resumed session.
     const socket = connect({ ...options, servername, secureContext, session: undefined, rejectUnauthorized: false });
-    // Not before: Node takes a new handle for each address that it tries.
+    // Wait until the socket is connected, because Node creates a new handle for each address that it tries.
     socket.prependOnceListener("connect", () => {
       guardRecords(socket);
       screenCertificates(socket, { remoteSide: "server", verifier });
     });
     if (!isVerified) return socket;
-    // Node has no other place for a verdict of one's own. What was written before waits until these listeners are through.
+    // Node has no other hook for custom verification. Earlier writes are not sent until these listeners have run.
     socket.prependOnceListener("secureConnect", () => {
       try {
         const reason = verifyServer(socket, expectedHost(options), files);
@@ -120,12 +127,15 @@ export function clientTls(
   };
 }
 
-/** As node:tls decides whom a certificate has to name. */
+/** Returns the host name that the server's certificate must have, chosen as in node:tls. */
 function expectedHost({ servername, host }: ConnectionOptions): string {
   return servername || host || "localhost";
 }
 
-/** The names that whoever calls demands of a caller, it demands of whom it calls too: every member is both. */
+/**
+ * Returns the reason for rejecting the server, or undefined if it is accepted. The allowed names for clients also apply
+ * to servers, because every member is both.
+ */
 function verifyServer(socket: TLSSocket, host: string, rules: CertificateRules): string | undefined {
   const [leaf] = provenCertificates(socket);
   if (!leaf) return "tls: server didn't provide a certificate";

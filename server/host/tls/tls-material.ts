@@ -6,15 +6,15 @@ import type { Logger } from "../../ports/logger.ts";
 import { pemCertificates } from "../x509/pem-certificates.ts";
 import { buildSecureContext } from "./secure-context.ts";
 
-/** The lowest version of TLS that is spoken, as by etcd. */
+/** The default minimum TLS version, as in etcd. */
 const MIN_VERSION = "TLSv1.2";
 
-/** Always offered where TLS 1.3 is spoken: like Go, which gives no choice among them. */
+/** These suites are always offered for TLS 1.3. As in Go, they are not configurable. */
 const TLS_1_3_CIPHERS = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
 
 /**
- * What Go offers for TLS 1.2 unless it is told otherwise (crypto/tls, defaultCipherSuites): every suite has forward secrecy.
- * Node's own list has those of a static RSA key, too.
+ * Go's default suites for TLS 1.2 (crypto/tls, defaultCipherSuites), which all have forward secrecy. Node's default
+ * list also includes suites with static RSA key exchange.
  */
 const TLS_1_2_CIPHERS = [
   "ECDHE-ECDSA-AES128-GCM-SHA256",
@@ -29,24 +29,24 @@ const TLS_1_2_CIPHERS = [
   "ECDHE-RSA-AES256-SHA",
 ];
 
-/** Go takes RSA keys from 1024 bits on; OpenSSL's own level, 2, begins at 2048. */
+/** Go accepts RSA keys of 1024 bits or more. OpenSSL's default security level, 2, requires 2048 bits. */
 const GO_SECURITY_LEVEL = "@SECLEVEL=1";
 
 /**
- * The other side is judged once, by what it shows in the first handshake. In a second one it could show any certificate, and a session
- * that is taken up again has lost those between its own and the authority's.
+ * Disables renegotiation and session tickets, because the remote side is verified only once, in the first handshake. In
+ * a renegotiation it could present any certificate, and a resumed session lacks the intermediate certificates.
  */
 const SINGLE_HANDSHAKE_OPTIONS = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
 
-/** What of TLS itself may be spoken. */
+/** The allowed TLS versions and cipher suites. */
 export interface TlsProtocol {
   readonly minVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
   readonly maxVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
-  /** OpenSSL's names; empty or absent: those that Go offers by default. */
+  /** Cipher suites by their OpenSSL names. If empty or absent, Go's defaults are used. */
   readonly ciphers?: readonly string[] | undefined;
 }
 
-/** A file that TLS needs is missing, unreadable, or not what it should be; the message names it. */
+/** Thrown if a TLS file is missing, unreadable or invalid. The message includes its path. */
 export class TlsFileError extends ExplainedError {
   override readonly name = "TlsFileError";
   readonly path: string;
@@ -67,8 +67,8 @@ export interface MaterialFiles {
 /** The contents of a port's TLS files (certificate, key and CAs), as options for Node's TLS. */
 export interface TlsMaterial extends SecureContextOptions {
   /**
-   * Who vouches for the other side, in PEM; undefined: the authorities that the system trusts. OpenSSL tells callers whose
-   * certificates are wanted; whether one is good is not its decision.
+   * The trusted CAs in PEM, or undefined to use the system's CAs. OpenSSL advertises them to clients as acceptable
+   * issuers, but does not decide whether a certificate is valid.
    */
   readonly ca?: string[];
 }
@@ -91,12 +91,12 @@ export class ReloadingTlsMaterial {
     this.#current = readMaterial(files);
   }
 
-  /** The same object for as long as the files are the same. */
+  /** The loaded contents. This is the same object until the files change. */
   get current(): TlsMaterial {
     return this.#current;
   }
 
-  /** For a connection that begins now: the files are read again if they have changed. */
+  /** Returns the context for a new connection, after reloading the files if they have changed. */
   freshContext(): SecureContext {
     this.#refresh();
     return (this.#context ??= buildSecureContext(this.#current));
@@ -115,7 +115,9 @@ export class ReloadingTlsMaterial {
   }
 }
 
-/** Changes whenever one of the files does, also when a link to it turns elsewhere. */
+/**
+ * Returns a string that changes whenever one of the files changes, including when a symbolic link gets a new target.
+ */
 function fingerprintFiles({ certFile, keyFile, caFile }: MaterialFiles): string {
   return [certFile, keyFile, caFile]
     .map((path) => {
@@ -123,7 +125,7 @@ function fingerprintFiles({ certFile, keyFile, caFile }: MaterialFiles): string 
         const stat = path === undefined ? undefined : statSync(path);
         return stat ? `${String(stat.ino)}:${String(stat.size)}:${String(stat.ctimeMs)}` : "";
       } catch {
-        // Reading it will say why.
+        // Reading the file will report the error.
         return "";
       }
     })
@@ -135,7 +137,10 @@ function readMaterial({ certFile, keyFile, caFile, protocol }: MaterialFiles): T
   return { ...protocolOptions(protocol), ...pair, ...(caFile !== undefined && { ca: readCAFile(caFile) }) };
 }
 
-/** Ciphers that OpenSSL was built without are left out: what is offered must be a part of what was asked for. */
+/**
+ * Converts the protocol settings to Node's options. Ciphers that this OpenSSL build lacks are omitted, so that only
+ * requested ciphers are offered.
+ */
 function protocolOptions({
   minVersion = MIN_VERSION,
   maxVersion,
@@ -167,7 +172,7 @@ function readKeyPair(certFile: string | undefined, keyFile: string | undefined):
   return { cert, key };
 }
 
-/** Each certificate of the file by itself, since OpenSSL would pass over what it cannot read. */
+/** Reads a CA file and parses each certificate separately, because OpenSSL would silently skip invalid ones. */
 function readCAFile(path: string): string[] {
   const blocks = pemCertificates(readFile(path, "CA").toString("latin1"));
   if (blocks.length === 0) throw new TlsFileError(path, "the CA file contains no PEM certificate");

@@ -4,18 +4,18 @@ import { join } from "node:path";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
 
-/** What a file of CommonJS is, once it is wrapped. */
+/** The function that wraps a CommonJS file. */
 type ModuleFunction = (exports: object, require: Require, module: Module, filename: string, dirname: string) => void;
 type Require = (name: string) => unknown;
 
 interface Module {
   exports: object;
   readonly script: Script;
-  /** Of the file, and of what runs it. */
+  /** The checksum of the source file and of Node's version, platform and architecture. */
   readonly checksum: number;
 }
 
-/** Beside a file of the program, with this after its name: V8's bytecode for it, behind a checksum. */
+/** The suffix of the bytecode file next to each source file. It contains a checksum followed by V8's bytecode. */
 const BYTECODE_SUFFIX = ".compiled";
 const CHECKSUM_BYTES = 4;
 
@@ -37,14 +37,14 @@ export class CompiledProgram {
     this.#requireOther = createRequire(join(folder, "/"));
   }
 
-  /** As `require` in that folder, which has no folders in it. */
+  /** Works like `require` in the program's folder, which has no subfolders. */
   readonly require = (name: string): unknown => {
     if (!name.startsWith("./")) return this.#requireOther(name);
     const path = join(this.#folder, name);
     return (this.#modules.get(path) ?? this.#run(path)).exports;
   };
 
-  /** The files that have run so far, and whether each had bytecode that V8 took. */
+  /** The files that have run so far, and whether V8 accepted the bytecode of each. */
   get files(): readonly { readonly path: string; readonly isCompiled: boolean }[] {
     return [...this.#modules].map(([path, { script }]) => ({ path, isCompiled: script.cachedDataRejected === false }));
   }
@@ -62,7 +62,7 @@ export class CompiledProgram {
   #run(path: string): Module {
     const file = readFileSync(path);
     const checksum = crc32(file, crc32(`${process.version} ${process.platform} ${process.arch}`));
-    // On the file's first line, so that stack traces count right.
+    // The wrapper shares the file's first line, so that line numbers in stack traces stay correct.
     const source = `(function (exports, require, module, __filename, __dirname) { ${file.toString()}\n})`;
     const script = new Script(source, { filename: path, cachedData: readBytecode(path, checksum) });
     const module = { exports: {}, script, checksum };

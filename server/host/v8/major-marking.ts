@@ -14,7 +14,7 @@ export class MajorMarking {
     this.#observer.observe({ entryTypes: ["gc"] });
   }
 
-  /** Calls back among the next immediates, with what holds at that very moment. */
+  /** Calls `callback` from the next batch of immediates, with whether V8 is marking at that exact moment. */
   check(callback: (isMarking: boolean) => void): void {
     const profiler = new GCProfiler();
     profiler.start();

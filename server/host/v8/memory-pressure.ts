@@ -2,23 +2,27 @@ import { readFileSync } from "node:fs";
 import { after } from "../../timers/after.ts";
 
 const MIB = 1024 * 1024;
-/** Garbage is collected once less than this is free: a part of the limit, and at least what one poll interval can allocate. */
+/**
+ * Garbage is collected once less than this headroom is free. It is a fraction of the limit, but at least as much as can
+ * be allocated in one poll interval.
+ */
 const HEADROOM_SHARE = 1 / 10;
 const MIN_HEADROOM_BYTES = 56 * MIB;
 const POLL_MS = 20;
-/** While the threshold is further away than the least headroom. */
+/** The poll interval while memory use is below the threshold by more than the minimum headroom. */
 const RELAXED_POLL_MS = 200;
-/** If a collection frees too little, the next one comes when this part of the remaining memory is used. */
+/** If a collection frees too little, the next one runs when this fraction of the remaining memory has been used. */
 const STEP_SHARE = 1 / 4;
 
 /**
- * Decides when a process is so close to its memory limit that all garbage must go. V8 schedules collections by the size of
- * its heap, and knows nothing of the limit. The garbage of one large request would otherwise still be there during the next.
+ * Decides when the process is so close to its memory limit that it needs a full garbage collection. V8 schedules
+ * collections by the size of its heap and ignores the limit. The garbage of one large request would otherwise still be
+ * there during the next.
  */
 export class MemoryPressure {
   readonly #limitBytes: number;
   readonly #thresholdBytes: number;
-  /** The lowest use since the last collection. */
+  /** The lowest memory use since the last collection. */
   #floorBytes = 0;
 
   constructor(limitBytes: number) {
@@ -27,7 +31,7 @@ export class MemoryPressure {
       limitBytes - Math.min(limitBytes / 3, Math.max(MIN_HEADROOM_BYTES, limitBytes * HEADROOM_SHARE));
   }
 
-  /** Whether to collect now. */
+  /** Checks whether a collection should run now. */
   isDue(usedBytes: number): boolean {
     this.#floorBytes = Math.min(this.#floorBytes, usedBytes);
     const nextBytes = this.#floorBytes + (this.#limitBytes - this.#floorBytes) * STEP_SHARE;

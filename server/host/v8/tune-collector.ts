@@ -7,16 +7,22 @@ import { hasMemoryLimit, machineMemoryBytes } from "../machine-memory.ts";
 import { gcKind } from "./major-marking.ts";
 import { collectNearLimit } from "./memory-pressure.ts";
 
-/** How much the old generation may grow before it is collected: V8's own choice takes a third more memory, for no less CPU. */
+/**
+ * How much the old generation may grow before it is collected. V8's default uses a third more memory and saves no CPU
+ * time.
+ */
 const HEAP_GROWING_PERCENT = 60;
-/** Buffers beyond so many bytes */
+/** Buffer memory above this threshold increases the allowed growth. */
 const BUFFER_THRESHOLD_BYTES = 64 * 1024 * 1024;
-/** may grow by this part, too. */
+/** The fraction of the buffer memory above the threshold that is added to the allowed growth. */
 const BUFFER_GROWTH = 1 / 8;
 const POLL_INTERVAL_MS = 2000;
 /** Two full collections within this time mean that a bulk load is running. */
 const BULK_GAP_MS = 500;
-/** For this long afterwards, more may be allocated between two of them: a share of the memory, up to a maximum. */
+/**
+ * For this long after a bulk load is detected, more may be allocated between two full collections: a fraction of the
+ * memory, up to a maximum.
+ */
 const BULK_MS = 10_000;
 const BULK_MEMORY_SHARE = 1 / 16;
 const MAX_BULK_BYTES = 64 * 1024 * 1024;
@@ -27,31 +33,35 @@ const MAX_BULK_BYTES = 64 * 1024 * 1024;
  * code of its own modules and compiles them at every start. V8 rereads the flags at each collection.
  */
 export function tuneCollector(): void {
-  // Compiled code is good only under the flags that it was saved with: those of the next start.
+  // Cached code is valid only under the flags that it was saved with. Save it before they change, so that it matches
+  // the flags of the next start.
   flushCompileCache();
   startAdjustingHeapGrowth();
-  // V8 would make objects old from the start where many happened to be alive at one collection. A row of a scan then keeps its buffers until
-  // the next full one, which stops the loop for 50 ms to free them.
+  // With pretenuring, V8 allocates objects directly in the old generation if many from the same site survived one
+  // collection. The rows of a scan would then keep their buffers until the next full collection, which blocks the event
+  // loop for 50 ms to free them.
   setFlagsFromString("--no-allocation-site-pretenuring");
-  // For `young-collection`. Only contexts that are made afterwards have the function.
+  // `young-collection` needs the `gc` function. It exists only in contexts that are created after this flag is set.
   setFlagsFromString("--expose-gc");
   globalThis.gc ??= runInNewContext("gc") as NodeJS.GCFunction;
   if (hasMemoryLimit()) collectNearLimit(machineMemoryBytes(), globalThis.gc);
 }
 
 /**
- * How much may be allocated between two full collections, in percent of the heap. V8 counts new buffers against that, but leaves those that
- * there are out of it. Index and log are in buffers: a member with a small heap and a gigabyte of them would collect seven times a second.
- * So would one that receives tens of megabytes a second, unless it is allowed `bulkBytes`.
+ * Returns how much may be allocated between two full collections, as a percentage of the heap.
+ *
+ * V8 counts new buffers against this allowance, but does not include existing buffers when it computes the allowance.
+ * The index and the log live in buffers, so a member with a small heap and a gigabyte of buffers would collect seven
+ * times a second. So would a member that receives tens of megabytes a second, unless it is allowed `bulkBytes`.
  */
 export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes = 0): number {
   const extraBytes = Math.max(bulkBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH);
   const factor = 1 + (100 * extraBytes) / heapBytes / HEAP_GROWING_PERCENT;
-  // In few steps: Node keeps the compiled code of threads apart for each value.
+  // Round to a few distinct values, because Node caches the compiled code of threads separately for each value.
   return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
 }
 
-/** Keeps V8's growing percent in step with the size of the buffers and with the load. */
+/** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load. */
 function startAdjustingHeapGrowth(): void {
   const bulkBytes = Math.min(machineMemoryBytes() * BULK_MEMORY_SHARE, MAX_BULK_BYTES);
   let [current, lastMajorMs, bulkUntilMs] = [0, -Infinity, 0];

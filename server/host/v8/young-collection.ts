@@ -3,7 +3,10 @@ import { MajorMarking } from "./major-marking.ts";
 /** Bytes of short-lived buffers after which the young generation is collected. */
 const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
 
-/** One count for a thread: what is alive at two collections grows old, so they must not follow each other closely. */
+/**
+ * All callers in a thread share one counter. Objects that survive two collections move to the old generation, so
+ * collections must not run in quick succession.
+ */
 let bytesSinceCollection = 0;
 let isScheduled = false;
 let marking: MajorMarking | undefined;

@@ -1,15 +1,15 @@
 import { lookup, reverse } from "node:dns/promises";
 import { verifyHostname, type CertificateNames } from "./certificate-names.ts";
 
-/** The two questions to the name service, so that a test can answer them. */
+/** The DNS lookups that the check needs. Tests provide their own implementation. */
 export interface NameService {
-  /** The names of an address. */
+  /** Returns the host names of an IP address. */
   readonly reverseLookup: (address: string) => Promise<readonly string[]>;
-  /** The addresses of a name. */
+  /** Returns the IP addresses of a host name. */
   readonly lookupAddresses: (name: string) => Promise<readonly string[]>;
 }
 
-/** The machine's name service. */
+/** The system's resolver. */
 export const systemNameService: NameService = {
   reverseLookup: reverse,
   lookupAddresses: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
@@ -44,7 +44,10 @@ async function matchesAnyHost(address: string, hosts: readonly string[], service
   return anyTrue(exactHosts.map(async (host) => (await orEmpty(service.lookupAddresses(host))).includes(address)));
 }
 
-/** True as soon as one of them is: no name that is slow to look up holds up a caller whom another one lets in. */
+/**
+ * Resolves with true as soon as one result is true, so that a slow lookup does not delay a caller that matches another
+ * name.
+ */
 function anyTrue(results: readonly Promise<boolean>[]): Promise<boolean> {
   const successes = results.map(async (result) => {
     if (!(await result)) throw new Error("no");
@@ -53,7 +56,10 @@ function anyTrue(results: readonly Promise<boolean>[]): Promise<boolean> {
   return Promise.any(successes).catch(() => false);
 }
 
-/** A name that cannot be looked up has no addresses, and the other way round: the caller is refused in words of its own. */
+/**
+ * Treats a failed lookup as an empty result. If nothing matches, the caller is rejected with the mismatch error instead
+ * of the DNS error.
+ */
 async function orEmpty(result: Promise<readonly string[]>): Promise<readonly string[]> {
   return result.catch(() => []);
 }

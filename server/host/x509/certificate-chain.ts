@@ -1,23 +1,23 @@
 import type { Certificate } from "./certificate.ts";
 import { checkNameConstraints } from "./name-constraints.ts";
 
-/** What the other side of a connection is taken for, as an object identifier of extended key usage. */
+/** The role of the remote side of a connection, as the object identifier of an extended key usage. */
 export type Purpose = typeof SERVER | typeof CLIENT;
 export const SERVER = "1.3.6.1.5.5.7.3.1";
 export const CLIENT = "1.3.6.1.5.5.7.3.2";
 const ANY_PURPOSE = "2.5.29.37.0";
 
-/** What a chain is judged by. */
+/** The parameters of chain verification. */
 export interface ChainRules {
-  /** Who is trusted: authorities, those between them and others, and single certificates. */
+  /** The trusted certificates: root CAs, intermediate CAs or individual leaf certificates. */
   readonly trusted: readonly Certificate[];
   readonly purpose: Purpose;
   readonly nowMs: number;
-  /** All of them, unless a test asks what one is good for. */
+  /** Defaults to all checks. Tests omit single checks to show that each is needed. */
   readonly checks?: ChainChecks;
 }
 
-/** A chain from the certificate that was shown upwards; the last one is judged at its place. */
+/** A partial chain from the leaf upward. `last` is its topmost certificate, which is the one being checked. */
 interface ChainPosition {
   readonly chain: readonly Certificate[];
   readonly last: Certificate;
@@ -25,28 +25,37 @@ interface ChainPosition {
   readonly rules: ChainRules;
 }
 
-/** Why a certificate may not stand where it stands, or a chain is not good for its purpose; undefined: it may, it is. */
+/**
+ * Checks a certificate at its position in the chain, or a whole chain. Returns the reason for rejection, or undefined
+ * if the check passes.
+ */
 type Check = (position: ChainPosition) => string | undefined;
 
-/** Those of a whole chain come when it ends with one who is trusted. */
+/**
+ * The checks for each certificate, and the checks for a whole chain. The latter run once the chain reaches a trusted
+ * certificate.
+ */
 export interface ChainChecks {
   readonly perCertificate: Readonly<Record<string, Check>>;
   readonly wholeChain: Readonly<Record<string, Check>>;
 }
 
-/** SHA-2 with RSA, RSA-PSS and ECDSA, and Ed25519: what Go verifies. */
+/** The signature algorithms that Go accepts: SHA-2 with RSA, RSA-PSS or ECDSA, and Ed25519. */
 const STRONG_SIGNATURES = [
   /^06092a864886f70d01010[bcd]/,
   /^06092a864886f70d01010a.*608648016503040[23]0[123]/,
   /^06082a8648ce3d04030[234]/,
   /^06032b6570/,
 ];
-/** Go's least length of an RSA key. */
+/** Go's minimum RSA key size. */
 const MIN_RSA_BITS = 1024;
-/** How many certificates are tried as issuers, as in Go: a caller chooses what it shows. */
+/**
+ * The maximum number of certificates that are tried as issuers, as in Go. The limit is needed because the remote side
+ * chooses the certificates.
+ */
 const MAX_CANDIDATES = 100;
 
-/** The rules of Go's crypto/x509, which differ from OpenSSL's: nothing is asked of the shown certificate's own key usage. */
+/** The rules of Go's crypto/x509. Unlike OpenSSL, Go ignores the key usage of the leaf certificate. */
 export const CHAIN_CHECKS: ChainChecks = {
   perCertificate: {
     criticalExtensions: checkCriticalExtensions,
@@ -83,7 +92,10 @@ class ChainSearch {
     this.#rules = rules;
   }
 
-  /** Puts a certificate on top of a chain, and looks for those above it. */
+  /**
+   * Appends a certificate to a partial chain and searches for its issuers. Returns the reason for rejection, or
+   * undefined if the chain can be completed.
+   */
   extend(below: readonly Certificate[], last: Certificate): string | undefined {
     const { trusted, checks = CHAIN_CHECKS } = this.#rules;
     const isTrusted = trusted.some(({ x509 }) => x509.raw.equals(last.x509.raw));
@@ -94,7 +106,7 @@ class ChainSearch {
     return isTrusted ? runChecks(checks.wholeChain, position) : this.#searchIssuers(chain, last);
   }
 
-  /** The first reason counts: the authority that was meant is found first. */
+  /** Tries each candidate issuer. If all fail, it returns the first reason, because the intended CA is tried first. */
   #searchIssuers(chain: readonly Certificate[], last: Certificate): string | undefined {
     let firstReason: string | undefined;
     for (const candidate of [...this.#rules.trusted, ...this.#intermediates]) {
@@ -117,7 +129,7 @@ function runChecks(checks: Readonly<Record<string, Check>>, position: ChainPosit
   return undefined;
 }
 
-/** The same authority in another certificate helps no chain. */
+/** Checks whether two certificates belong to the same CA. Adding a CA to a chain twice never helps to complete it. */
 function hasSameSubjectAndKey(certificate: Certificate, other: Certificate): boolean {
   return certificate.subject === other.subject && certificate.x509.publicKey.equals(other.x509.publicKey);
 }
@@ -137,7 +149,7 @@ function checkKeySize({ x509 }: Certificate): string | undefined {
   return modulusLength < MIN_RSA_BITS ? `crypto/rsa: ${String(modulusLength)}-bit keys are insecure` : undefined;
 }
 
-/** `2026-12-17T22:47:59Z` */
+/** Formats a time without fractional seconds, such as `2026-12-17T22:47:59Z`. */
 function formatTime(date: Date): string {
   return date.toISOString().replace(/\.\d+Z$/, "Z");
 }
@@ -154,7 +166,10 @@ function checkValidityPeriod({ last: { x509 }, rules: { nowMs } }: ChainPosition
   return `x509: certificate has expired or is not yet valid: current time ${formatTime(new Date(nowMs))} is ${limit}`;
 }
 
-/** Those of version 3 say whether they are authorities; an older one has to be trusted itself. */
+/**
+ * Checks that an issuer is a CA that may sign certificates. A version 3 certificate must state that it is a CA. An
+ * older one must be trusted directly.
+ */
 function checkIsCA({ last, chain, isTrusted }: ChainPosition): string | undefined {
   const isCA = last.isCA ?? (isTrusted && !last.isVersion3);
   if (chain.length === 1 || (isCA && last.maySign)) return undefined;
@@ -162,11 +177,14 @@ function checkIsCA({ last, chain, isTrusted }: ChainPosition): string | undefine
 }
 
 function checkPathLength({ last: { maxPathLength = Infinity }, chain }: ChainPosition): string | undefined {
-  // Neither the certificate that was shown counts nor the last.
+  // Only intermediates count, so the leaf and the last certificate are excluded.
   return chain.length - 2 > maxPathLength ? "x509: too many intermediates for path length constraint" : undefined;
 }
 
-/** From above: no key is used before somebody who is trusted has vouched for it. A stranger's could be slow on purpose. */
+/**
+ * Verifies the signatures from the trusted certificate downward, so that no key is used before it has been verified
+ * itself. An attacker's key could be deliberately slow to use.
+ */
 function checkSignatures({ chain }: ChainPosition): string | undefined {
   let issuer: Certificate | undefined;
   for (const certificate of chain.toReversed()) {

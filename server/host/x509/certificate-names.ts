@@ -4,7 +4,7 @@ import { derElements, type DerElement } from "./der.ts";
 /** The subject alternative names of a certificate, or the names in a CA's name constraints (RFC 5280 §4.2.1.6). */
 export interface CertificateNames {
   readonly hosts: readonly string[];
-  /** Four or sixteen bytes; in constraints twice as many, address and mask. */
+  /** IP addresses of 4 or 16 bytes. In name constraints they are twice as long, because a mask follows the address. */
   readonly addresses: readonly Uint8Array[];
   readonly emails: readonly string[];
   readonly uris: readonly string[];
@@ -17,15 +17,18 @@ const EMAIL = 0x81;
 const HOST = 0x82;
 const URI = 0x86;
 const ADDRESS = 0x87;
-/** Those that count. */
+/** The kinds of names that are evaluated. Others are ignored. */
 export const SUPPORTED_NAME_TAGS: ReadonlySet<number> = new Set([EMAIL, HOST, URI, ADDRESS]);
 
-/** What stands in the extension; NO_NAMES itself if no name is of a kind that counts. */
+/**
+ * Parses the subject alternative name extension. Returns the NO_NAMES object itself if it has no name of a supported
+ * kind.
+ */
 export function parseAlternativeNames(extension: Uint8Array): CertificateNames {
   return parseGeneralNames(derElements(derElements(extension)[0]?.content ?? new Uint8Array()), [4, 16]);
 }
 
-/** Addresses have `addressLengths`. Throws if one has not. */
+/** Groups GeneralName elements by kind. Throws if the length of an IP address is not in `addressLengths`. */
 export function parseGeneralNames(
   elements: readonly DerElement[],
   addressLengths: readonly number[],
@@ -42,12 +45,13 @@ export function parseGeneralNames(
 }
 
 /**
- * Why a certificate does not belong to the host that was called; undefined: it does. Only its alternative names count, and a
- * star stands for one whole label, the first (crypto/x509, VerifyHostname).
+ * Checks that a certificate is valid for a host, like VerifyHostname in Go's crypto/x509. Only subject alternative
+ * names count, and a wildcard matches only the whole first label. Returns the reason for rejection, or undefined if a
+ * name matches.
  */
 export function verifyHostname(names: CertificateNames, host: string): string | undefined {
   const { hosts, addresses } = names;
-  // With a zone it is no address to Go, and fits no certificate.
+  // Go does not treat an address with a zone as an IP address, so it matches no certificate.
   if (isIP(host) !== 0 && !host.includes("%")) {
     const hostAddress = addressBytes(host);
     if (addresses.some((address) => hostAddress.equals(address))) return undefined;
@@ -72,7 +76,7 @@ function matchesPattern(pattern: string, host: string): boolean {
 function addressBytes(text: string): Buffer {
   const address = text.replace(/^::ffff:(?=[\d.]+$)/i, "");
   if (isIP(address) === 4) return Buffer.from(address.split(".").map(Number));
-  // The parser of URLs writes every form of an address in one way, and the last two groups without dots.
+  // The URL parser normalizes an IPv6 address, and converts a trailing dotted IPv4 part to two hexadecimal groups.
   const [head = "", tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
   const [first, last] = [splitGroups(head), splitGroups(tail)];
   const zeros = Array<string>(8 - first.length - last.length).fill("0");

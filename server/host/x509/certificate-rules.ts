@@ -12,11 +12,14 @@ export interface CertificateRules {
   readonly allowedCommonNames?: readonly string[] | undefined;
   readonly allowedHostnames?: readonly string[] | undefined;
   readonly crlFile?: string | undefined;
-  /** Whether a caller's certificate has to fit the address that it calls from. */
+  /** Whether a client's certificate must match the address that the client connects from. */
   readonly checksCallerAddress?: boolean | undefined;
 }
 
-/** Why a caller who has shown these certificates, its own first, is refused for what they say; undefined: it is not. */
+/**
+ * Creates a function that applies the rules to a client's certificates, leaf first. The function returns the reason for
+ * rejection, or undefined if the client is accepted.
+ */
 export function createClientCheck(
   rules: CertificateRules,
 ): (presented: readonly Certificate[], address: string | undefined) => Promise<string | undefined> {
@@ -30,7 +33,10 @@ export function createClientCheck(
   };
 }
 
-/** Why the other side's certificate is refused for whom it names; undefined: it is not. */
+/**
+ * Checks a certificate against the allowed common names or host names. Returns the reason for rejection, or undefined
+ * if it is allowed.
+ */
 export function checkAllowedNames(
   certificate: Certificate,
   { allowedCommonNames = [], allowedHostnames = [] }: CertificateRules,
@@ -43,9 +49,9 @@ export function checkAllowedNames(
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 
-/** Of several the last one counts, as in Go. */
+/** Returns the subject's common name. If there are several, it returns the last one, as Go does. */
 function readCommonName({ x509 }: Certificate): string {
   const { subject } = x509.toLegacyObject();
-  // Of several there is a list, of none nothing, whatever the type says.
+  // Despite its type, CN is an array if there are several common names, and undefined if there is none.
   return [(subject as Partial<PeerCertificate["subject"]> | undefined)?.CN ?? []].flat().at(-1) ?? "";
 }

@@ -5,27 +5,27 @@ import { parseNameConstraints, type NameConstraints } from "./name-constraints.t
 
 /** A parsed X.509 certificate, with the fields that chain verification needs (RFC 5280 §4). */
 export interface Certificate {
-  /** As OpenSSL reads it: key, signature, dates, serial number. */
+  /** The certificate as parsed by OpenSSL, which provides the key, signature, dates and serial number. */
   readonly x509: X509Certificate;
-  /** Names as they are encoded, in hexadecimal: Go compares their bytes. */
+  /** The DER encodings of the subject and the issuer, in hexadecimal. Go compares these names byte by byte. */
   readonly subject: string;
   readonly issuer: string;
-  /** The algorithm of its signature with parameters, as it is encoded, in hexadecimal. */
+  /** The DER encoding of the signature algorithm and its parameters, in hexadecimal. */
   readonly signatureAlgorithm: string;
-  /** Older ones cannot say what they are for. */
+  /** Older versions have no extensions, so they cannot state their purpose. */
   readonly isVersion3: boolean;
-  /** Whether it may vouch for others; undefined: it does not say. */
+  /** Whether the certificate is a CA. Undefined if it has no basic constraints. */
   readonly isCA: boolean | undefined;
-  /** How many certificates of authorities may stand between it and the last; undefined: any number. */
+  /** The maximum number of intermediate CAs between this certificate and the leaf. Undefined if there is no limit. */
   readonly maxPathLength: number | undefined;
-  /** Whether its key may sign certificates; a key may do whatever it is not said to be for. */
+  /** Whether its key may sign certificates. A key with no stated key usage may be used for anything. */
   readonly maySign: boolean;
-  /** What it is for, as object identifiers (extended key usage); undefined: anything. */
+  /** The extended key usages, as object identifiers. Undefined if the certificate is valid for any purpose. */
   readonly purposes: readonly string[] | undefined;
   readonly names: CertificateNames;
-  /** Whom it may vouch for. */
+  /** The names for which this CA may issue certificates. */
   readonly constraints: NameConstraints | undefined;
-  /** Says something that whoever does not know it has to refuse. */
+  /** Whether it has a critical extension that this code does not handle. Such a certificate must be rejected. */
   readonly hasUnhandledCriticalExtension: boolean;
 }
 
@@ -33,17 +33,20 @@ const VERSION = 0xa0;
 const EXTENSIONS = 0xa3;
 const BOOLEAN = 0x01;
 const INTEGER = 0x02;
-/** Of the name of a distribution point, and within that of a full name. */
+/** The tag of a distribution point's name, and also of the full name inside it. */
 const POINT_NAME = 0xa0;
 
-/** Extensions by the last number of their identifier (2.5.29.N). */
+/** The object identifiers of extensions (2.5.29.N), DER-encoded in hexadecimal. */
 const KEY_USAGE = "551d0f";
 const ALTERNATIVE_NAMES = "551d11";
 const BASIC_CONSTRAINTS = "551d13";
 const NAME_CONSTRAINTS = "551d1e";
 const DISTRIBUTION_POINTS = "551d1f";
 const EXTENDED_KEY_USAGE = "551d25";
-/** Those that may be critical and need no look here: revocation lists, policies, the issuer's key, purposes. */
+/**
+ * Extensions that may be critical but need no check here: CRL distribution points, policies, the authority key
+ * identifier and extended key usage.
+ */
 const IGNORABLE_EXTENSIONS = new Set([
   DISTRIBUTION_POINTS,
   "551d20",
@@ -62,12 +65,12 @@ interface Extension {
   readonly value: Uint8Array;
 }
 
-/** Reads a certificate. Throws if it is none, or says the same thing twice. */
+/** Parses a certificate. Throws if it is malformed or has a duplicate extension. */
 export function readCertificate(x509: X509Certificate): Certificate {
   const [toBeSigned, algorithm] = innerElements(derElements(x509.raw)[0]);
   const allFields = innerElements(toBeSigned);
   const fields = allFields.filter(({ tag }) => tag !== VERSION);
-  // Serial number, algorithm, issuer, dates, subject, key.
+  // The fields are serial number, algorithm, issuer, validity, subject and key.
   const [, , issuer, , subject] = fields;
   const extensions = parseExtensions(fields.find(({ tag }) => tag === EXTENSIONS));
   checkDistributionPoints(extensions.get(DISTRIBUTION_POINTS));
@@ -93,7 +96,10 @@ export function readCertificate(x509: X509Certificate): Certificate {
   };
 }
 
-/** Go takes only full names. For each relative one OpenSSL copies the issuer's name: 20 KB take seconds. */
+/**
+ * Rejects CRL distribution points with relative names, as Go does. OpenSSL copies the issuer's name for each of them,
+ * so a 20 KB certificate can take seconds.
+ */
 function checkDistributionPoints(extension: Extension | undefined): void {
   const parts = innerElements(extension && derElements(extension.value)[0]).flatMap(innerElements);
   if (parts.some(({ tag, content }) => tag === POINT_NAME && content[0] !== POINT_NAME))
@@ -102,7 +108,7 @@ function checkDistributionPoints(extension: Extension | undefined): void {
 
 function parsePurposes(x509: X509Certificate, extension: Extension | undefined): readonly string[] | undefined {
   if (!extension) return undefined;
-  // Missing if it cannot be read, whatever its type says.
+  // Despite its type, `keyUsage` is undefined if the extension cannot be parsed.
   const purposes = x509.keyUsage as readonly string[] | undefined;
   if (!purposes) throw new Error("x509: invalid extended key usages");
   return purposes.length > 0 ? purposes : undefined;
@@ -137,7 +143,7 @@ function basicConstraints(extension: Extension | undefined): Pick<Certificate, "
 
 function maySign(extension: Extension | undefined): boolean {
   if (!extension) return true;
-  // A string of bits: how many of the last byte are unused, then the bits.
+  // The first byte of a BIT STRING is the number of unused bits in its last byte. The bits follow.
   const bits = derElements(extension.value)[0]?.content.subarray(1) ?? [];
   return bits.every((byte) => byte === 0) || ((bits[0] ?? 0) & KEY_CERT_SIGN) !== 0;
 }

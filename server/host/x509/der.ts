@@ -1,11 +1,11 @@
 /** One element of DER (X.690 §8.1), the encoding of certificates. */
 export interface DerElement {
-  /** The identifier octet: class, form and number in one. */
+  /** The identifier octet, which combines the class, the constructed bit and the tag number. */
   readonly tag: number;
   readonly content: Uint8Array;
 }
 
-/** The elements that stand one after the other. Throws if they are cut short. */
+/** Parses a series of consecutive elements. Throws if the data is truncated. */
 export function derElements(bytes: Uint8Array): readonly DerElement[] {
   const elements: DerElement[] = [];
   for (let offset = 0; offset < bytes.length;) {
@@ -16,7 +16,7 @@ export function derElements(bytes: Uint8Array): readonly DerElement[] {
   return elements;
 }
 
-/** The elements within one; none within none. */
+/** Parses the children of an element. Returns an empty array if the element is undefined. */
 export function innerElements(element: DerElement | undefined): readonly DerElement[] {
   return element ? derElements(element.content) : [];
 }
@@ -24,7 +24,10 @@ export function innerElements(element: DerElement | undefined): readonly DerElem
 const CONSTRUCTED = 0x20;
 export const OCTET_STRING = 0x04;
 
-/** How many elements a reader can find at any depth, also within octet strings. What cannot be read counts as the most that fit. */
+/**
+ * Counts the elements that a parser could find at any depth, including inside octet strings. Data that cannot be parsed
+ * counts as the largest number of elements that would fit in it.
+ */
 export function countElements(bytes: Uint8Array): number {
   let count = 0;
   const pending = [bytes];
@@ -46,10 +49,13 @@ export function contentHex(element: DerElement | undefined): string {
   return Buffer.from(element?.content ?? []).toString("hex");
 }
 
-/** Where the content of the element lies: the length stands in one byte, or in as many as the first one says. */
+/**
+ * Returns the start and end of an element's content. The first length byte holds either the length itself or the number
+ * of length bytes that follow.
+ */
 function contentBounds(bytes: Uint8Array, offset: number): { readonly start: number; readonly end: number } {
   const first = bytes[offset + 1] ?? 0;
-  // OpenSSL reads BER, too, and would find other elements than are found here.
+  // OpenSSL also accepts BER, so it would parse such input into different elements than this code does.
   if (first === 0x80 || ((bytes[offset] ?? 0) & 0x1f) === 0x1f)
     throw new Error("a DER element has no length or an unsupported multi-byte tag");
   const lengthBytes = first < 0x80 ? 0 : first - 0x80;

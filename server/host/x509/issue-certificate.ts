@@ -27,19 +27,22 @@ export interface IssuedCertificate {
   readonly key: string;
 }
 
-/** What a certificate is to say. */
+/** The contents of a certificate to issue. */
 export interface CertificateRequest {
   /** A distinguished name, such as `CN=root`. */
   readonly subject: string;
-  /** DNS names and addresses of whoever shows it. */
+  /** The DNS names and IP addresses for which the certificate is valid. */
   readonly hosts: readonly string[];
-  /** Whether it may vouch for others. */
+  /** Whether the certificate is a CA. */
   readonly isCA: boolean;
-  /** No server may show it: clients take the common name for a host if a certificate names no hosts. */
+  /**
+   * Omits the server usage. This matters because clients treat the common name as a host name if a certificate lists no
+   * hosts.
+   */
   readonly isClientOnly?: boolean;
   readonly notBefore: Date;
   readonly notAfter: Date;
-  /** Who vouches for it; undefined: it vouches for itself. */
+  /** The CA that signs the certificate. If undefined, the certificate is self-signed. */
   readonly issuer?: IssuedCertificate | undefined;
 }
 
@@ -71,8 +74,9 @@ export async function issueCertificate(request: CertificateRequest): Promise<Iss
 }
 
 /**
- * A self-signed certificate with the name, key and dates of an intermediate authority. To trust it is to trust what that authority
- * signs, and nothing else of its root. The intermediate itself would not do: OpenSSL wants every chain to end self-signed.
+ * Creates a self-signed certificate with the name, key and validity period of an intermediate CA. Trusting it trusts
+ * the certificates that this CA signs, but no others under its root. The intermediate itself cannot serve that purpose,
+ * because OpenSSL requires every chain to end in a self-signed certificate.
  */
 export async function selfSignedCopy(ca: IssuedCertificate): Promise<string> {
   const { subject, publicKey, signingKey, algorithm, keyId } = await loadSigner(ca);
@@ -114,12 +118,15 @@ function buildExtensions({
 }
 
 interface Signer {
-  /** As its own certificate has it, bytes and all: some clients compare nothing else. */
+  /** The subject exactly as it is encoded in the signer's certificate, because some clients compare only the bytes. */
   readonly subject: string | Name;
   readonly publicKey: CryptoKey | X509Certificate["publicKey"];
   readonly signingKey: CryptoKey;
   readonly algorithm: SigningAlgorithm;
-  /** What it calls its own key: who checks a certificate wants the same name in it. Undefined if it says none. */
+  /**
+   * The signer's subject key identifier, if it has one. Verifiers expect the same identifier in the certificates that
+   * it issues.
+   */
   readonly keyId?: string | undefined;
 }
 
@@ -128,14 +135,14 @@ async function loadSigner({ certificate, key }: IssuedCertificate): Promise<Sign
   const { subjectName: subject, publicKey } = issuer;
   const algorithm = signingAlgorithm(key);
   if (!algorithm) throw new TypeError("the CA key is of a type that cannot sign certificates");
-  // Keys come in several forms; this is the one that Web Crypto takes.
+  // Keys come in several formats, and Web Crypto needs PKCS #8.
   const pkcs8 = createPrivateKey(key).export({ type: "pkcs8", format: "der" });
   const signingKey = await crypto.subtle.importKey("pkcs8", pkcs8, algorithm, false, ["sign"]);
   const keyId = issuer.getExtension(SubjectKeyIdentifierExtension)?.keyId;
   return { subject, publicKey, signingKey, algorithm, keyId };
 }
 
-/** 127 random bits: positive, as a serial number has to be. */
+/** Returns a random 127-bit number. The top bit is clear, because a serial number must be positive. */
 function randomSerial(): string {
   const bytes = crypto.getRandomValues(Buffer.alloc(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;

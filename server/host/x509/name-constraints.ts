@@ -6,21 +6,21 @@ import { derElements, type DerElement } from "./der.ts";
 export interface NameConstraints {
   readonly permitted: CertificateNames;
   readonly excluded: CertificateNames;
-  /** False: it speaks of other kinds of names, too, which nobody here looks at. */
+  /** False if the constraints also cover kinds of names that this code does not check. */
   readonly isComplete: boolean;
 }
 
 const PERMITTED = 0xa0;
 const EXCLUDED = 0xa1;
 
-/** What stands in the extension. */
+/** Parses the name constraints extension. */
 export function parseNameConstraints(extension: Uint8Array): NameConstraints {
   const parts = derElements(derElements(extension)[0]?.content ?? new Uint8Array());
   const subtreesWithTag = (subtreesTag: number): readonly DerElement[] =>
     parts
       .filter(({ tag }) => tag === subtreesTag)
       .flatMap(({ content }) => derElements(content))
-      // A subtree is a name and, in theory, how deep it goes.
+      // A subtree is a name followed by optional depth limits, which are unused in practice.
       .flatMap(({ content }) => derElements(content).slice(0, 1));
   const [permitted, excluded] = [subtreesWithTag(PERMITTED), subtreesWithTag(EXCLUDED)];
   const isComplete = [...permitted, ...excluded].every(({ tag }) => SUPPORTED_NAME_TAGS.has(tag));
@@ -31,7 +31,10 @@ export function parseNameConstraints(extension: Uint8Array): NameConstraints {
   };
 }
 
-/** Why constraints forbid that a certificate has these names; undefined: they do not. */
+/**
+ * Checks a certificate's names against a CA's constraints. Returns the reason for rejection, or undefined if all names
+ * are allowed.
+ */
 export function checkNameConstraints(
   { permitted, excluded }: NameConstraints,
   names: CertificateNames,
@@ -56,7 +59,10 @@ type Name = string | Uint8Array;
 interface Rule {
   readonly kind: string;
   readonly select: (names: CertificateNames) => readonly Name[];
-  /** What cannot be compared is outside of what is permitted and within what is excluded. */
+  /**
+   * Checks whether a name matches a constraint. A name that cannot be compared matches no permitted constraint and
+   * every excluded one.
+   */
   readonly isWithin: (name: Name, constraint: Name, isExcluding: boolean) => boolean;
 }
 
@@ -81,16 +87,19 @@ function isInNetwork(address: Name, network: Name): boolean {
   );
 }
 
-/** `example.com` holds itself and everything below it, `.example.com` only what is below, and nothing at all everything. */
+/**
+ * Checks whether a name is in a domain. `example.com` matches itself and its subdomains, `.example.com` matches only
+ * subdomains, and an empty domain matches everything.
+ */
 function isInDomain(name: Name, domain: Name, isExcluding: boolean): boolean {
   const [host, suffix] = [String(name).toLowerCase(), String(domain).toLowerCase()];
   if (suffix === "" || host === suffix) return true;
   if (host.endsWith(suffix.startsWith(".") ? suffix : `.${suffix}`)) return true;
-  // A star could stand for the very host that is excluded.
+  // A wildcard could match the excluded host.
   return isExcluding && host.startsWith("*.") && suffix.slice(suffix.indexOf(".")) === host.slice(1);
 }
 
-/** A constraint is a mailbox, or the domain of many. */
+/** Checks an email address against a constraint, which is either a single mailbox or a domain. */
 function matchesMailbox(email: Name, constraint: Name, isExcluding: boolean): boolean {
   const [mailbox, required] = [splitMailbox(String(email)), splitMailbox(String(constraint))];
   if (mailbox.local === undefined) return isExcluding;
@@ -103,7 +112,10 @@ function splitMailbox(text: string): { readonly local: string | undefined; reado
   return { local: at < 0 ? undefined : text.slice(0, at), domain: text.slice(at + 1).toLowerCase() };
 }
 
-/** Undefined: it has none, or an address, neither of which can be in a domain. */
+/**
+ * Returns a URI's host name. Returns undefined if it has no host or its host is an IP address, because neither can be
+ * in a domain.
+ */
 function uriHostname(uri: string): string | undefined {
   const host = URL.parse(uri)?.hostname ?? "";
   return host === "" || host.startsWith("[") || isIP(host) !== 0 ? undefined : host;

@@ -3,26 +3,26 @@ import { readCertificate, type Certificate } from "./certificate.ts";
 import { countElements, derElements, contentHex, innerElements, type DerElement } from "./der.ts";
 
 /**
- * What may be shown beside one's own certificate. Anybody can append to a good chain, and OpenSSL checks each signature, and each name
- * against each constraint, in what it takes for the chain.
+ * The limits on all certificates that follow the leaf, taken together. An attacker can append certificates to a valid
+ * chain. OpenSSL then checks each signature, and each name against each constraint, in the chain that it builds.
  */
 const MAX_ISSUERS = 16;
 const MAX_ISSUER_BYTES = 20 * 1024;
-/** An ordinary certificate of an authority has 60 to 120. */
+/** A typical CA certificate has 60 to 120 DER elements. */
 const MAX_ISSUER_ELEMENTS = 1024;
-/** One's own has one more for each name. */
+/** A leaf certificate has one additional element for each name. */
 const MAX_LEAF_ELEMENTS = 4096;
 
 /** The tags of version (if any), serial number, algorithm, issuer, dates, subject and key (RFC 5280 §4.1). */
 const FIELD_TAGS = /^(a0)?023030303030/;
 const BIT_STRING = 0x03;
 
-/** Algorithms of keys with their parameters, as they are encoded. The curves are P-256, and P-224, P-384 and P-521. */
+/** The DER encodings of key algorithms with their parameters. The curves are P-256, P-224, P-384 and P-521. */
 const RSA = /^06092a864886f70d010101(0500)?$/;
 const ECDSA = /^06072a8648ce3d0201(06082a8648ce3d030107|06052b8104002[123])$/;
 const ED25519 = /^06032b6570$/;
 const UNCOMPRESSED_POINT = 0x04;
-/** Go takes a modulus of 8192 bits and an exponent of 31; DER adds a byte for the sign. */
+/** Go accepts a modulus of up to 8192 bits and an exponent of up to 31 bits. DER adds a byte for the sign. */
 const MAX_MODULUS_BYTES = 1025;
 const MAX_EXPONENT_BYTES = 4;
 
@@ -55,15 +55,16 @@ function exceedsIssuerLimits(issuers: readonly Buffer[]): boolean {
 
 function parseCertificate(der: Buffer): Certificate {
   if (!isSupportedKey(publicKeyInfo(der))) throw new Error("x509: unsupported public key");
-  // Node looks for PEM first, also in the middle of DER: it would find a good certificate that a forged one quotes.
+  // Convert to PEM, because Node searches for PEM first, even inside DER. It would otherwise parse a valid certificate
+  // that is embedded in a forged one.
   const pem = `-----BEGIN CERTIFICATE-----\n${der.toString("base64")}\n-----END CERTIFICATE-----\n`;
   const x509 = new X509Certificate(pem);
-  // As in Go. It would not be found in a revocation list.
+  // Go rejects a negative serial number too. It would never match an entry of a revocation list.
   if (x509.serialNumber.startsWith("-")) throw new Error("x509: negative serial number");
   return readCertificate(x509);
 }
 
-/** The parts of SubjectPublicKeyInfo. */
+/** Returns the fields of a certificate's SubjectPublicKeyInfo. */
 function publicKeyInfo(der: Buffer): readonly DerElement[] {
   const topLevel = derElements(der);
   const fields = innerElements(innerElements(topLevel[0])[0]);
@@ -72,7 +73,10 @@ function publicKeyInfo(der: Buffer): readonly DerElement[] {
   return innerElements(fields[tags[0].length / 2 - 1]);
 }
 
-/** The keys that Go's TLS works with. Others are slow to decode (compressed points, curves of one's own) or to use. */
+/**
+ * Checks that Go's TLS supports the key. Other keys are slow to decode (compressed points, custom curves) or slow to
+ * use.
+ */
 function isSupportedKey([algorithm, bits]: readonly DerElement[]): boolean {
   if (bits?.tag !== BIT_STRING) return false;
   const name = contentHex(algorithm);

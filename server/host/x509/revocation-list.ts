@@ -15,7 +15,10 @@ export class RevocationList {
     this.#path = path;
   }
 
-  /** Why certificates with these serial numbers (hexadecimal) are refused; undefined: none is revoked. */
+  /**
+   * Checks hexadecimal serial numbers against the list. Returns the reason for rejection, or undefined if none is
+   * revoked.
+   */
   check(serials: readonly string[]): string | undefined {
     try {
       this.#refresh();
@@ -35,7 +38,7 @@ export class RevocationList {
   }
 }
 
-/** Whole bytes in lower case, without the zeros that may stand in front. */
+/** Normalizes a serial number to lowercase hexadecimal in whole bytes, without leading zero bytes. */
 function normalizeSerial(hex: string): string {
   const digits = hex.toLowerCase().replace(/^0+/, "");
   return digits.length % 2 === 0 ? digits : `0${digits}`;

@@ -9,7 +9,8 @@ export function revokedSerials(der: Uint8Array): readonly string[] {
   const [toBeSigned] = list?.tag === SEQUENCE ? derElements(list.content) : [];
   if (toBeSigned?.tag !== SEQUENCE) throw new Error("not a DER-encoded certificate revocation list");
   const fields = derElements(toBeSigned.content);
-  // Algorithm and issuer are sequences too, and the only ones before the times.
+  // The algorithm and the issuer are sequences too, but they come before the times. The first sequence after the times
+  // is the list of revoked certificates.
   const firstTime = fields.findIndex(({ tag }) => TIME_TAGS.has(tag));
   if (firstTime < 0) throw new Error("not a certificate revocation list: it has no update time");
   const revoked = fields.slice(firstTime).find(({ tag }) => tag === SEQUENCE);

@@ -8,7 +8,7 @@ import { issueCertificate, type IssuedCertificate } from "./issue-certificate.ts
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
 
 export interface SelfSignedOptions {
-  /** Where etcd keeps them: `<data-dir>/fixtures/client` or `<data-dir>/fixtures/peer`. */
+  /** The folder for the files, as in etcd: `<data-dir>/fixtures/client` or `<data-dir>/fixtures/peer`. */
   readonly folder: string;
   /** Addresses and names that the certificate is for: the hosts of the listen URLs. */
   readonly hosts: readonly string[];
@@ -34,7 +34,7 @@ export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned
   if (existsSync(certFile) && existsSync(keyFile)) return { certFile, keyFile };
   const { certificate, key } = await generate(options);
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  // The key comes first: a crash in between leaves a key alone, which is made anew.
+  // Write the key first. A crash in between leaves a key without a certificate, and the next start regenerates both.
   await writeAtomically(keyFile, key, 0o600);
   await writeAtomically(certFile, certificate, 0o644);
   logger.info("created cert file", { path: certFile });

@@ -1,9 +1,9 @@
 import { createPrivateKey } from "node:crypto";
 
-/** An algorithm as Web Crypto names it. */
+/** A signing algorithm in Web Crypto's notation. */
 export type SigningAlgorithm = { readonly name: string; readonly namedCurve?: string; readonly hash: string };
 
-/** Of the keys that are made here. */
+/** The algorithm of generated keys. */
 export const KEY_ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
 const CURVES: Readonly<Record<string, SigningAlgorithm>> = {

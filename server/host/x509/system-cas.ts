@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { pemCertificates } from "./pem-certificates.ts";
 
-/** Where Linux distributions keep all authorities in one file; the first that there is counts. */
+/** The locations of the CA bundle in Linux distributions. The first file that exists is used. */
 const BUNDLE_FILES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -13,7 +13,7 @@ const BUNDLE_FILES = [
   "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
   "/etc/ssl/cert.pem",
 ];
-/** Where they keep one file for each; every one counts. */
+/** The folders that hold one file per CA. All of them are read. */
 const CERTIFICATE_FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 let isDone = false;
@@ -43,7 +43,7 @@ export function readSystemCAs(environment: Readonly<Record<string, string | unde
   return [...new Set([...fromBundle, ...fromFolders])].filter(isParsable);
 }
 
-/** Undefined: there is no such file, or none that may be read. */
+/** Returns the PEM certificates in a file, or undefined if the file is missing or unreadable. */
 function readCertificates(path: string): readonly string[] | undefined {
   try {
     return pemCertificates(readFileSync(path, "latin1"));
@@ -60,7 +60,7 @@ function listFiles(folder: string): readonly string[] {
   }
 }
 
-/** One that cannot be read must not cost all others. */
+/** Checks that a certificate can be parsed, so that one invalid certificate does not make all others unusable. */
 function isParsable(certificate: string): boolean {
   try {
     return new X509Certificate(certificate).subject !== undefined;

@@ -17,13 +17,16 @@ export class CertificateVerifier {
   #loadedMaterial: TlsMaterial | undefined;
   #trusted: readonly Certificate[] = [];
 
-  /** Of whom the files of the material trust. */
+  /** The verifier trusts the CAs in `material`. */
   constructor(material: ReloadingTlsMaterial, purpose: Purpose) {
     this.#material = material;
     this.#purpose = purpose;
   }
 
-  /** Why nobody who is trusted vouches for the first of these; undefined: somebody does. */
+  /**
+   * Verifies that the first certificate chains to a trusted one. Returns the reason for rejection, or undefined if it
+   * does.
+   */
   verify(presented: readonly Certificate[]): string | undefined {
     this.#refreshTrustedCAs();
     const reason = verifyChain(presented, {
@@ -47,7 +50,7 @@ function defaultCAs(): readonly string[] {
   return getCACertificates("default");
 }
 
-/** One that cannot be read must not cost all others. */
+/** Parses CA certificates and skips invalid ones, so that one invalid certificate does not make all others unusable. */
 function parseCAs(pems: readonly string[]): readonly Certificate[] {
   return pems.flatMap((pem) => {
     try {

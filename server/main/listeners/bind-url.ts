@@ -4,7 +4,7 @@ import type { ServerUrl } from "../../config/values/server-url.ts";
 import { listenTarget } from "../../grpc/listen-target.ts";
 import type { SharedListener } from "../../grpc/shared-listener.ts";
 
-/** The URLs of each address: one listener serves them all, and tells by the first byte whether there is TLS. */
+/** Groups URLs by address. One listener serves each group, and detects TLS from the first byte of a connection. */
 export function groupByAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerUrl[]> {
   return Map.groupBy(urls, (url) =>
     "host" in url && url.port !== 0 ? `${url.host}:${String(url.port)}` : url.text,
@@ -21,7 +21,7 @@ function isSocket(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isSocket() === true;
 }
 
-/** Whether somebody takes connections there. */
+/** Checks whether a process accepts connections on a Unix socket. */
 function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path, () => {

@@ -26,11 +26,11 @@ export interface ClientHttpOptions {
  * a member is running.
  */
 export class ClientHttp {
-  /** Answers health and metrics alone, on ports that ask nobody who he is. */
+  /** Serves only health checks and metrics, for ports that do not authenticate clients. */
   readonly probes: HttpHandler;
-  /** Answers health alone, on a port that everybody may reach. */
+  /** Serves only health checks, for a port that is open to all clients. */
   readonly health: HttpHandler;
-  /** Answers all of it. */
+  /** Serves all routes. */
   readonly all: HttpHandler;
   readonly #access: AccessControlOptions;
   readonly #isGatewayEnabled: boolean;
@@ -49,7 +49,7 @@ export class ClientHttp {
       },
     };
     const { health, check, metrics } = sources;
-    // The flags in /debug/vars are nobody's business who has shown no certificate.
+    // /debug/vars is left out, because it would expose the flags to clients that have presented no certificate.
     this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, metrics })));
     this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check })));
     const pages = httpHandler(sources);
@@ -61,7 +61,7 @@ export class ClientHttp {
     this.all = withNormalizedTarget(accessControl(this.#access, all));
   }
 
-  /** From now on the gateway calls these methods. */
+  /** Starts serving these methods through the JSON gateway, if it is enabled. */
   serveGateway(node: Node, methods: readonly BoundMethod[], options: JsonCallOptions): void {
     if (!this.#isGatewayEnabled) return;
     this.#active = { node, gateway: new Gateway(methods, options) };
@@ -71,7 +71,10 @@ export class ClientHttp {
     this.#active = undefined;
   }
 
-  /** A connection wants to become something else: a WebSocket to the gateway, or nothing that is known here. */
+  /**
+   * Handles an HTTP upgrade request. Only WebSocket connections to the gateway are supported, and all others are
+   * closed.
+   */
   readonly upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
     if (this.#active && Gateway.owns(request.url ?? "/") && mayUpgrade(this.#access, request)) {
       this.#active.gateway.upgrade(request, socket, head);

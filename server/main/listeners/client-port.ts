@@ -23,33 +23,33 @@ import { bindUrl, groupByAddress } from "./bind-url.ts";
 import { clientAccounts } from "../client-accounts.ts";
 import { EarlyConnections } from "./early-connections.ts";
 
-/** etcd's grpc overhead on top of --max-request-bytes. */
+/** The gRPC overhead that etcd allows on top of --max-request-bytes. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
 
-/** grpc-go's, where --grpc-keepalive-min-time is 0. */
+/** grpc-go's default, which applies if --grpc-keepalive-min-time is 0. */
 const DEFAULT_MIN_PING_MS = 5 * 60 * 1000;
 
-/** The largest message that a client may send, and where watch responses are split. */
+/** Returns the size of the largest message that a client may send. Watch responses are also split at this size. */
 export function maxMessageBytes(config: Config): number {
   return config.maxRequestBytes + GRPC_OVERHEAD_BYTES;
 }
 
-/** Plain HTTP on the client URLs. */
+/** The handlers for non-gRPC HTTP requests on the client URLs. */
 export interface HttpServices {
   readonly all: HttpResponder;
-  /** What the URLs for metrics answer. */
+  /** The handler for the metrics URLs. */
   readonly probes: HttpResponder;
-  /** What the URL for health answers. */
+  /** The handler for the health URL. */
   readonly health: HttpResponder;
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 }
 
-/** What is served on the client URLs. */
+/** The gRPC and HTTP services on the client URLs. */
 export interface ClientServices extends GrpcServices {
   readonly http: HttpServices;
 }
 
-/** The part of it that is gRPC. */
+/** The gRPC methods and their observers. */
 export interface GrpcServices {
   readonly methods: readonly BoundMethod[];
   readonly onCallStart?: GrpcServerOptions["onCallStart"];
@@ -58,10 +58,10 @@ export interface GrpcServices {
   readonly onSent?: GrpcServerOptions["onSent"];
 }
 
-/** Which pages a URL has. */
+/** The set of HTTP routes that a URL serves. */
 type HttpRoutes = "all" | "probes" | "health";
 
-/** What a URL is for. */
+/** The protocols that a URL serves. */
 interface UrlRoles {
   readonly grpc: boolean;
   readonly http: HttpRoutes | "none";
@@ -72,7 +72,7 @@ interface UrlRoles {
  * use fails the start before the disk is touched. Connections that arrive early wait until the member serves.
  */
 export class ClientPort {
-  /** What clients hold of the memory, on all URLs together. */
+  /** The memory that client connections use, across all URLs. */
   readonly accounts: SocketAccounts;
   readonly #config: Config;
   readonly #logger: Logger;
@@ -101,12 +101,12 @@ export class ClientPort {
     });
   }
 
-  /** Open connections without TLS at the URLs that take both. */
+  /** The number of open plaintext connections on addresses that accept both TLS and plaintext. */
   get plainConnections(): number {
     return this.#plainConnections;
   }
 
-  /** Binds all of them; rejects with the URL that cannot be had. */
+  /** Binds all client, HTTP and metrics URLs. Rejects with an error that names the URL that cannot be bound. */
   async listen(tls: ListenerTls | undefined): Promise<void> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#config;
     const hasSeparateHttpUrls = listenClientHttpUrls.length > 0;
@@ -115,33 +115,36 @@ export class ClientPort {
     await this.#bindAll(listenMetricsUrls, tls, { grpc: false, http: "probes" });
   }
 
-  /** Binds one more, without TLS, that tells health and nothing else as soon as HTTP is started. */
+  /** Binds an additional URL without TLS. It serves only health checks, once HTTP has started. */
   async listenForHealth(url: ServerUrl): Promise<void> {
     await this.#bind([url], undefined, { grpc: false, http: "health" });
   }
 
-  /** Answers on the URLs for metrics, whatever the others wait for: probes and metrics are wanted most when there is no quorum. */
+  /**
+   * Starts serving the metrics URLs, even if the other URLs are still waiting. Probes and metrics matter most when
+   * there is no quorum.
+   */
   startProbes(probes: HttpResponder): void {
     this.#probes = httpServers(this.#guard, probes, this.accounts);
     this.#earlyProbes.start();
   }
 
   /**
-   * Plain HTTP alone, from now on and whatever becomes of gRPC: who probes a member that waits gets an answer, and a
-   * gRPC client is hung up on, so that it tries another endpoint.
+   * Starts serving HTTP, independently of gRPC, so that a waiting member responds to probes. While gRPC is not running,
+   * gRPC connections are closed so that clients try another endpoint.
    */
   startHttp(http: HttpServices): void {
     this.#createHttpServers(http);
     this.#early.start();
   }
 
-  /** Serves both, the connections that have been waiting first. */
+  /** Starts serving HTTP and gRPC, beginning with the connections that have been waiting. */
   start(services: ClientServices): void {
     this.#createHttpServers(services.http);
     this.startGrpc(services);
   }
 
-  /** Serves gRPC where HTTP has been started before. */
+  /** Starts serving gRPC. HTTP must have been started first. */
   startGrpc(services: GrpcServices): void {
     const plainHttpHandler = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
     const { onReceived, onSent } = services;
@@ -152,7 +155,7 @@ export class ClientPort {
       unreadableText: this.#config.compatibility.unreadableText,
       keepaliveTimeMs: this.#config.grpcKeepaliveIntervalMs,
       keepaliveTimeoutMs: this.#config.grpcKeepaliveTimeoutMs,
-      // 0 leaves it to the library in etcd: five minutes.
+      // In etcd, 0 selects grpc-go's default of five minutes.
       minPingIntervalMs: this.#config.grpcKeepaliveMinTimeMs || DEFAULT_MIN_PING_MS,
       ...(plainHttpHandler && { onPlainRequest: plainHttpHandler }),
       guard: this.#guard,
@@ -173,14 +176,14 @@ export class ClientPort {
     }
   }
 
-  /** Ends gRPC, with a while for running calls; HTTP goes on. */
+  /** Stops gRPC after a grace period for running calls. HTTP keeps running. */
   async stopGrpc(graceMs: number): Promise<void> {
     const grpc = this.#grpc;
     this.#grpc = undefined;
     await grpc?.stop(graceMs);
   }
 
-  /** Lets running calls end for a while, then cuts every connection. */
+  /** Gives running calls a grace period to finish, then closes every connection. */
   async stop(graceMs: number): Promise<void> {
     for (const listener of this.#listeners) listener.stopAccepting();
     await this.stopGrpc(graceMs);
@@ -200,7 +203,7 @@ export class ClientPort {
     else servers?.http2.serve(socket);
   }
 
-  /** URLs with one address are one listener, which tells by the first byte whether there is TLS. */
+  /** Binds one listener per address. It detects TLS from the first byte of a connection. */
   async #bindAll(urls: readonly ServerUrl[], tls: ListenerTls | undefined, roles: UrlRoles): Promise<void> {
     for (const group of groupByAddress(urls)) await this.#bind(group, tls, roles);
   }

@@ -20,7 +20,10 @@ export async function earlyPeers(
   return peerServer.waitingPeerUrls();
 }
 
-/** How long after the peer port has opened each running member that misses this one has called. */
+/**
+ * Returns how long it takes, after the peer port opens, until every running member that is trying to reach this one has
+ * dialed it.
+ */
 export function peerDialWindowMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
   const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));
   return isLocal ? LOOPBACK_LISTEN_MS : LISTEN_MS;

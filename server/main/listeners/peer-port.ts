@@ -21,9 +21,9 @@ import { senderUrls } from "../../transport/network-identity.ts";
 import { PEER_SERVER_OPTIONS } from "../../transport/peer-http.ts";
 import { bindUrl, groupByAddress } from "./bind-url.ts";
 
-/** A question of members of a new cluster to each other before they are anybody: who has been born? */
+/** The path that bootstrapping members request from each other to find out whether the cluster already exists. */
 const MEMBERS_PATH = "/members";
-/** More URLs than the members of a cluster have. */
+/** More than the number of peer URLs in any realistic cluster. */
 const MAX_WAITING_PEER_URLS = 32;
 
 /**
@@ -57,7 +57,7 @@ export class PeerPort {
     this.#server.on("request", this.#onEarlyRequest);
   }
 
-  /** Binds all of them; rejects with the URL that cannot be had. */
+  /** Binds all peer URLs. Rejects with an error that names the URL that cannot be bound. */
   async listen(tls: ListenerTls | undefined): Promise<void> {
     for (const urls of groupByAddress(this.#config.listenPeerUrls)) {
       const url = must(urls[0], "there is a URL to bind");
@@ -67,7 +67,7 @@ export class PeerPort {
           limiter: this.#connectionLimit,
           accounts: this.#handshakeAccounts,
           http1: (socket) => this.#server.emit("connection", socket),
-          // Peers speak HTTP/1.1 only.
+          // Peers use only HTTP/1.1.
           http2: (socket) => socket.destroy(),
           onRejected: (error, remote) => {
             this.#logger.warn("rejected connection on peer endpoint", { "remote-addr": remote, error: error.message });
@@ -87,18 +87,18 @@ export class PeerPort {
     }
   }
 
-  /** Serves, the requests that have been waiting first. */
+  /** Starts serving, beginning with the requests that have been waiting. */
   start(handleRequest: HttpResponder): void {
     const handler = guardRequests(this.#guard, handleRequest);
     this.#server.off("request", this.#onEarlyRequest).on("request", handler);
-    // Not at once: the log starts the port while it is still being put together.
+    // Deferred, because the log calls `start` while it is still being constructed.
     queueMicrotask(() => {
       for (const [request, response] of this.#earlyRequests.splice(0)) handler(request, response);
     });
     this.#logger.info("serving peer traffic", { address: this.#config.listenPeerUrls.map((url) => url.text) });
   }
 
-  /** The peer URLs of the members whose requests wait for this one to start. */
+  /** Returns the peer URLs of the members whose requests are waiting for this member to start. */
   waitingPeerUrls(): readonly string[] {
     return [...new Set(this.#earlyRequests.flatMap(([request]) => senderUrls(request.headers)))].slice(
       0,
@@ -106,7 +106,9 @@ export class PeerPort {
     );
   }
 
-  /** A member is on the other side: the connection is not closed to make room for another one. */
+  /**
+   * Marks a connection as coming from a cluster member, so that it is not closed when the connection limit is reached.
+   */
   trust(connection: Socket): void {
     this.#connectionLimit.trust(connection);
   }

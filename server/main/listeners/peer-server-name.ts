@@ -12,7 +12,7 @@ export function peerServerName({ discovery, initialCluster, peerTls }: Config): 
   return initialCluster.some(({ peerUrls }) => peerUrls.some(isTlsUrl)) ? discovery.domain : undefined;
 }
 
-/** The same connections, asking for this name and accepting only certificates that have it. */
+/** Wraps a TLS connector so that it requests this server name and accepts only certificates that have it. */
 export function withServerName(tls: PeerTls, servername: string | undefined): PeerTls {
   return servername === undefined ? tls : (options) => tls({ ...options, servername });
 }

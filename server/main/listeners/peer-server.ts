@@ -28,7 +28,7 @@ export interface PeerServerOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** How a member and its peers reach each other. */
+/** The settings for connections between a member and its peers. */
 export interface PeerSettings {
   readonly localPeerUrls: readonly string[];
   readonly etcdVersion: string;
@@ -63,7 +63,10 @@ export class PeerServer {
     return this.#port.waitingPeerUrls();
   }
 
-  /** Starts to answer the operator, and peers while there is no log. Without this call, requests wait for the log. */
+  /**
+   * Starts serving the operator's requests, and the peers' requests while consensus is not running. Without this call,
+   * requests wait until the log is open.
+   */
   serve(handler: SimpleHandler): void {
     this.#start(
       memberPeerHandler(handler, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),

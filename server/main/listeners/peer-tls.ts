@@ -5,22 +5,22 @@ import type { PeerTls } from "../../transport/peer-client.ts";
 
 /** The TLS settings for connections between members, as plain data. */
 export interface PeerTlsSettings {
-  /** Undefined: this member has no TLS. */
+  /** Undefined if this member has no peer TLS. */
   readonly files: TlsFiles | undefined;
-  /** Nobody vouches for certificates that were made on the spot. */
+  /** Whether peer certificates are verified. Automatically generated certificates have no CA, so they cannot be. */
   readonly isVerified: boolean;
   readonly security: PeerSecurity;
 }
 
-/** Peers may have TLS where this member has none. */
+/** Used for outgoing connections if this member has no TLS files, because its peers may still use TLS. */
 const NO_FILES: TlsFiles = { certFile: undefined, keyFile: undefined };
 
-/** The listening side. Throws a TlsFileError. */
+/** Creates the server side of peer TLS. Throws a TlsFileError if a file is unusable. */
 export function peerServerTls({ files }: PeerTlsSettings, logger: Logger): ServerTls | undefined {
   return files && new ServerTls(files, logger);
 }
 
-/** The calling side. Throws a TlsFileError. */
+/** Creates the client side of peer TLS. Throws a TlsFileError if a file is unusable. */
 export function peerClientTls({ files, isVerified }: PeerTlsSettings, logger: Logger): PeerTls {
   return clientTls(files ?? NO_FILES, logger, { isVerified });
 }

@@ -6,7 +6,7 @@ import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { PeerTlsSettings } from "./peer-tls.ts";
 
-/** TLS on both ports; undefined where a port has none. */
+/** The TLS setup of the client and peer ports. `clientServer` and `peer.files` are undefined for a port without TLS. */
 export interface MemberTls {
   readonly clientServer: ServerTls | undefined;
   readonly peer: PeerTlsSettings;
@@ -45,7 +45,7 @@ async function resolveTlsFiles(
 ): Promise<TlsFiles | undefined> {
   if (tls.certFile !== undefined) return tls;
   if (!tls.autoTls) return undefined;
-  // What makes certificates takes 25 MB and a fifth of a second.
+  // Imported lazily, because the certificate library takes 25 MB and 200 ms to load.
   const { selfSigned } = await import("../../host/x509/self-signed.ts");
   const generated = await selfSigned({
     folder: join(config.dataDir, "fixtures", port),

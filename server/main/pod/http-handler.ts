@@ -2,10 +2,10 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { PeerHandler } from "../../transport/peer-http.ts";
 import { after } from "../../timers/after.ts";
 
-/** The longest body that is read, and how long its sender may take to send it. */
+/** The size limit of a request body, and the time limit for sending it. */
 export const MAX_BODY_BYTES = 64 * 1024;
 const BODY_TIMEOUT_MS = 10_000;
-/** Beyond this the connection is cut. */
+/** The connection is closed if a body exceeds this size. */
 const MAX_READ_BYTES = 1024 * 1024;
 
 /** An HTTP request as plain data. */
@@ -26,7 +26,7 @@ export type SimpleHandler = (request: SimpleRequest) => Promise<SimpleResponse>;
 
 /**
  * Adapts a function from request to response into an HTTP handler, for endpoints with small bodies. It reads the body
- * only on the paths that `wantsBody` selects.
+ * only on the paths that `needsBody` selects.
  */
 export function httpHandler(handler: SimpleHandler, needsBody: (path: string) => boolean): PeerHandler {
   return async (request, response) => {
@@ -37,12 +37,15 @@ export function httpHandler(handler: SimpleHandler, needsBody: (path: string) =>
 }
 
 function send(request: IncomingMessage, response: ServerResponse, { status, headers, body }: SimpleResponse): void {
-  // What is left of the body is not worth reading.
+  // Close the connection instead of reading the rest of the body.
   if (!request.complete) response.setHeader("Connection", "close");
   response.writeHead(status, { ...headers, "Content-Length": Buffer.byteLength(body) }).end(body);
 }
 
-/** The body, if it is short and comes soon; undefined if nobody waits for an answer any more. */
+/**
+ * Reads the request body. `body` is undefined if it is too large. The result is undefined if the connection was closed
+ * or timed out, so that no response is needed.
+ */
 async function readBody(request: IncomingMessage): Promise<Pick<SimpleRequest, "body"> | undefined> {
   const timer = after(BODY_TIMEOUT_MS, () => request.socket.destroy());
   const chunks: Buffer[] = [];
@@ -51,7 +54,8 @@ async function readBody(request: IncomingMessage): Promise<Pick<SimpleRequest, "
     for await (const chunk of request as AsyncIterable<Buffer>) {
       length += chunk.length;
       if (length <= MAX_BODY_BYTES) chunks.push(chunk);
-      // A little too much is read to its end, for a sender that is cut off does not read why.
+      // A body that is only somewhat too large is read to its end, because a client that is disconnected never sees the
+      // error response.
       else if (length > MAX_READ_BYTES) request.socket.destroy();
     }
   } catch {

@@ -21,13 +21,16 @@ const PERMIT_PATH = "/kvorum/v1/permit";
 export interface MemberEndpoints {
   readonly identity: () => IdentityResponse;
   readonly etcdVersion: string;
-  /** Whether the operator has signed it. */
+  /** Checks that the operator signed the permit. */
   readonly isSigned: (permit: SignedPermit) => boolean;
-  /** Takes a permit; resolves with the reason if it does not. */
+  /** Offers a permit to the member. Resolves with the reason if it is rejected, or with undefined if it is accepted. */
   readonly offer: (permit: Permit) => Promise<string | undefined>;
 }
 
-/** Serves the operator's two endpoints always, and the peers, by etcd's protocol, while a member runs. */
+/**
+ * Creates the handler for the peer port. It always serves the operator's two endpoints, and serves etcd's peer protocol
+ * while a member is running.
+ */
 export function memberPeerHandler(handler: SimpleHandler, raft: () => PeerHandler | undefined): PeerHandler {
   const fallback = httpHandler(handler, (path) => path === PERMIT_PATH);
   return (request, response) => {
@@ -37,7 +40,7 @@ export function memberPeerHandler(handler: SimpleHandler, raft: () => PeerHandle
   };
 }
 
-/** The operator's endpoints, and what peers are told while no member runs. */
+/** Creates the handler for the operator's endpoints. It also responds to peers while no member is running. */
 export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler {
   return async (request) => {
     switch (request.path) {
@@ -46,7 +49,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
       case PERMIT_PATH:
         return checkMethod(request, "POST") ?? handlePermit(endpoints, request);
       case "/version":
-        // The others ask before they use a joint configuration, also for a member that they have just added.
+        // Peers check the version before they use a joint configuration, including that of a member that they have just
+        // added.
         return jsonText(
           200,
           versionJson({
@@ -76,7 +80,7 @@ async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: Simp
 
 type PermitParseResult = { readonly permit: Permit } | { readonly status: 400 | 403; readonly refusal: string };
 
-/** Nothing in a permit is looked at before its signature. */
+/** Parses a signed permit. The signature is verified before the payload is parsed. */
 function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): PermitParseResult {
   try {
     const signed = parseSignedPermit(body);

@@ -32,7 +32,7 @@ function waitingSources(message: string, metrics: ScrapableMetrics, etcdVersion:
   return {
     version: () => ({ etcdserver: etcdVersion, etcdcluster: "not_decided", storage: "unknown" }),
     health: async () => unhealthy,
-    // The one check of /livez: there is nothing to read yet, and nothing wrong with that.
+    // This is the only check of /livez. It passes, because having no data to read yet is not a failure.
     check: async (name) => (name === "serializable_read" ? { isHealthy: true, reason: "" } : unhealthy),
     metrics: () => metrics.text(),
   };

@@ -38,20 +38,30 @@ import { callObservers, nodeMethods } from "../node-services.ts";
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
 import { lockFolder, startMember, type MemberOptions } from "../start-member.ts";
 
-/** A start that fails because of what the others say, or do not say, is tried again so often, and for so long. */
+/**
+ * The interval and the time limit for retrying a start that failed because of the peers' responses, or for lack of any.
+ */
 const RETRY_INTERVAL_MS = 1000;
 const GRANTED_RETRY_MS = 30_000;
-/** The same where the log is there but empty: it cannot go on alone, and nothing is lost if it gives up. */
+/**
+ * The time limit if the WAL exists but is empty. The member cannot continue on its own, and giving up loses no data.
+ */
 const STARTED_RETRY_MS = 300_000;
-/** How long calls may take to end at a shutdown (etcd's request timeout), and when the cluster has removed the member. */
+/**
+ * The grace periods for running calls: at shutdown (etcd's request timeout), and after the cluster has removed the
+ * member.
+ */
 const STOP_GRACE_MS = 7000;
 const REMOVED_GRACE_MS = 1000;
-/** A member that has found no leader for so long says what it has, as one does that lost its quorum while it ran. */
+/**
+ * A starting member that finds no leader for this long serves clients anyway, like a running member that has lost its
+ * quorum.
+ */
 const LEADERLESS_TIMEOUT_MS = 10_000;
 /** A starting member that needs more snapshots than this is in a loop, which does not count as progress. */
 const MAX_CATCH_UP_SNAPSHOTS = 5;
 
-/** Points between two of which a process may end; named for tests that let it end there. */
+/** The steps of a start. Tests use these names to crash the process between two steps. */
 export type MemberStep = "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
 
 export interface MemberRunOptions {
@@ -92,11 +102,11 @@ export class MemberRun {
     this.#phase = phaseForVolume(options.recipient, contents);
   }
 
-  /** Takes the volume and looks at it; nothing starts yet. Rejects if another process has it. */
+  /** Locks and inspects the volume without starting the member. Rejects if another process holds the lock. */
   static async open(options: MemberRunOptions): Promise<MemberRun> {
     const folder = dataFolder(options.config.dataDir, undefined);
     if (!(await nodeDisk.exists(folder.root))) await makeDurableFolder(nodeDisk, folder.root);
-    // Held until the process ends: nobody else may start here while this one waits.
+    // The lock is held until the process exits, so that no other process starts on this volume while this one waits.
     const lock = await lockFolder(folder.root, options.logger);
     if (await finishReplacement(nodeDisk, folder)) options.logger.info("finished an interrupted in-place restore");
     return new MemberRun(options, folder, lock, await readVolume(nodeDisk, folder));
@@ -113,14 +123,17 @@ export class MemberRun {
     return snapshots > MAX_CATCH_UP_SNAPSHOTS ? undefined : bytes + this.#node.raftStatus.appliedIndex;
   }
 
-  /** Starts if the volume is enough for that. Rejects if the process has to end. */
+  /** Starts the member if the volume's contents allow it without a new permit. Rejects if the process must exit. */
   async begin(): Promise<void> {
     const phase = this.#phase;
     if (phase.kind === "starting") return this.#startWithRetries(phase.owner);
     if (phase.kind === "waiting") this.#logWaiting(phase);
   }
 
-  /** Starts with a permit. Resolves once the owner file says so; with the reason, if the permit is not taken. */
+  /**
+   * Starts the member with a permit. Resolves with undefined once the owner file records the permit, or with the reason
+   * if the permit is rejected.
+   */
   async offer(permit: Permit): Promise<string | undefined> {
     const { recipient, config, onFatal } = this.#options;
     const phase = this.#phase;
@@ -128,7 +141,7 @@ export class MemberRun {
     const refusal = validatePermit(permit, recipient, this.#contents, nodeClock.unixMs());
     if (refusal !== undefined) return refusal;
     if (phase.kind !== "waiting") {
-      // Whoever did not hear the answer may ask again.
+      // The operator may send the same permit again if it missed the response.
       const isRepeated = phase.kind === "starting" && isSamePermit(permit, phase.owner.permit);
       return isRepeated
         ? undefined
@@ -137,7 +150,7 @@ export class MemberRun {
     const owner = this.#ownerFileForPermit(permit);
     const startConfig = memberStartConfig(config, owner);
     if (!startConfig.ok) return `the permit's initialCluster is invalid: ${startConfig.reason}`;
-    // At once, so that no second permit is taken while this one is written down.
+    // Change the phase immediately, so that no second permit is accepted while this one is being written.
     this.#phase = { kind: "starting", owner, message: `starting with a ${permit.mode} permit` };
     this.#options.onStep("permit-accepted");
     if (hasPreparedRestore(recipient, this.#contents)) await this.#replaceData();
@@ -148,7 +161,7 @@ export class MemberRun {
     return undefined;
   }
 
-  /** Ends what runs as a shutdown does: leadership moves on, calls end, everything is written and closed. */
+  /** Shuts down gracefully: transfers leadership, lets running calls finish, and flushes and closes the data. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     const node = this.#node;
@@ -161,7 +174,10 @@ export class MemberRun {
     await this.#lock.release();
   }
 
-  /** Whoever ran here before must not be forgotten while it is not sure that somebody else will. */
+  /**
+   * Builds the owner file for a permit. It keeps the identity of the member that ran here before, because it is not yet
+   * certain that the new member will start.
+   */
   #ownerFileForPermit(permit: Permit): OwnerFile {
     const { recipient } = this.#options;
     const { owner } = this.#contents;
@@ -176,7 +192,10 @@ export class MemberRun {
     return { state: "granted", permit, before: content.state === "started" ? content.member : content.before };
   }
 
-  /** What a restore in place has made takes the place of the former data; those stay aside if they have ever served. */
+  /**
+   * Replaces the member's data with the data that an in-place restore prepared. The old data is set aside if a member
+   * may have served from it.
+   */
   async #replaceData(): Promise<void> {
     const { owner } = this.#contents;
     const keepsFormer = owner.kind === "unreadable" || (owner.kind === "present" && owner.content.state === "started");
@@ -198,7 +217,7 @@ export class MemberRun {
     });
   }
 
-  /** Starts, again and again as long as that may help. */
+  /** Starts the member, and retries for as long as a retry may succeed. */
   async #startWithRetries(owner: OwnerFile): Promise<void> {
     const retryMs = owner.state === "started" ? STARTED_RETRY_MS : GRANTED_RETRY_MS;
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
@@ -240,7 +259,7 @@ export class MemberRun {
       onFatal,
       supervision: {
         joinsAs: ownerMember(owner),
-        // It is this process that holds it, for longer than any start.
+        // This process already holds the lock, and keeps it across start attempts.
         lock: async () => ({ release: async () => undefined }),
         beforeParticipating: (member) => this.#beforeParticipating(owner, member),
         onRemoved: () => {
@@ -250,7 +269,10 @@ export class MemberRun {
     };
   }
 
-  /** The log is on disk. Once the file says "started", whoever finds the volume without a log knows that one was lost. */
+  /**
+   * Runs once the WAL is on disk. It verifies the member's identity and marks the owner file as "started". From then
+   * on, a volume without a WAL is known to have lost it.
+   */
   async #beforeParticipating(owner: OwnerFile, member: MemberIdentity): Promise<void> {
     const expected = ownerMember(owner);
     if (!isSameMember(member, expected)) {
@@ -271,7 +293,7 @@ export class MemberRun {
     this.#phase = { kind: "starting", owner: started, message: "waiting for the cluster to register this member" };
   }
 
-  /** Serves clients as soon as the cluster knows this member. */
+  /** Starts serving clients once the member is published to the cluster, or has found no leader for a while. */
   async #serve(node: Node): Promise<void> {
     const { config, logger, auth, clientPort, clientHttp, metrics, tracer, guard } = this.#options;
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
@@ -289,7 +311,7 @@ export class MemberRun {
     });
     clientPort.startGrpc({ methods, ...observers });
     this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
-    // What it has taken the place of may be needed until then.
+    // The data that a restore replaced may be needed until the member is published.
     await node.published;
     if (this.#isStopping) return;
     if (await discardReplaced(nodeDisk, this.#folder)) {
@@ -298,8 +320,9 @@ export class MemberRun {
   }
 
   /**
-   * Until the cluster knows the member its clients find nobody, and try another one. But if nobody leads, the others may be
-   * gone for good: then it can be asked what it has, and for a snapshot.
+   * Waits until the member is published to the cluster, or has been without a leader for `LEADERLESS_TIMEOUT_MS`. Until
+   * then, clients are disconnected and try another endpoint. Without a leader, the other members may be gone for good,
+   * so clients must be able to read this member's data and take a snapshot.
    */
   async #waitUntilPublishedOrLeaderless(node: Node): Promise<void> {
     const published = node.published.then(() => true);
@@ -307,7 +330,7 @@ export class MemberRun {
     while (!this.#isStopping && leaderlessMs < LEADERLESS_TIMEOUT_MS) {
       const tick = pause(nodeClock, RETRY_INTERVAL_MS).then(() => false);
       if (await Promise.race([published, tick])) return;
-      // Whoever still receives the members' data has nothing to say yet.
+      // A member that is still receiving the cluster's data has nothing to serve yet.
       const self = node.machine.membership.member(node.selfId);
       const isLeaderless = node.leadership.leader === NO_NODE && self?.isLearner === false;
       leaderlessMs = isLeaderless ? leaderlessMs + RETRY_INTERVAL_MS : 0;
@@ -322,7 +345,7 @@ export class MemberRun {
     } else if (failure instanceof WrongMemberError) {
       this.#enterWaiting("Foreign", `${message}; the volume is left untouched`, owner.member);
     } else {
-      // There is a log, but nothing has ever been written into it.
+      // The WAL exists, but nothing was ever written to it.
       this.#contents = { ...this.#contents, data: "partial" };
       this.#enterWaiting(
         "Lost",
@@ -333,8 +356,9 @@ export class MemberRun {
   }
 
   /**
-   * The cluster has removed this member. The pod stays, alive and not ready, and says why: if the process ended, it would
-   * be started again and again with data that nobody wants, and could not tell the operator so.
+   * Handles this member's removal from the cluster. The pod stays alive but not ready, and reports the reason. If the
+   * process exited, it would be restarted again and again with obsolete data, and could not report the removal to the
+   * operator.
    */
   async #handleRemoval(): Promise<void> {
     if (this.#isStopping) return;
@@ -363,7 +387,10 @@ export class MemberRun {
   }
 }
 
-/** A volume that no permit opens, but for one: that of another EtcdCluster may be adopted. */
+/**
+ * Checks whether the volume's state rules out this permit. An Owned volume accepts no permit, and a Foreign one accepts
+ * only an Adopt permit.
+ */
 function rejectsPermit(volume: VolumeState, { mode }: Permit): boolean {
   return volume === "Owned" || (volume === "Foreign" && mode !== "Adopt");
 }

@@ -8,36 +8,42 @@ import type { SpaceReport } from "./space-report.ts";
 
 /** The lifecycle phase of an operator-managed member: waiting, starting or running. */
 export type Phase =
-  /** Nothing of it runs; `message` says what it waits for. */
+  /** The member is not running. `message` explains what it is waiting for. */
   | {
       readonly kind: "waiting";
       readonly volume: VolumeState;
       readonly message: string;
       readonly member: MemberIdentity | undefined;
-      /** The EtcdCluster that the volume belongs to, if an Adopt permit would make it this one's. */
+      /** The EtcdCluster that the volume belongs to, if this cluster could adopt the volume with an Adopt permit. */
       readonly formerClusterUid?: string | undefined;
     }
-  /** On its way with a permit or with its own data, not yet serving; `message` says what it waits for. */
+  /**
+   * The member is starting from a permit or from its own data, and does not serve clients yet. `message` explains what
+   * it is waiting for.
+   */
   | { readonly kind: "starting"; readonly owner: OwnerFile; readonly message: string }
   | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
 
-/** What GET /kvorum/v1/identity answers; ids are lower-case hex. */
+/** The response of GET /kvorum/v1/identity. IDs are in lowercase hexadecimal. */
 export interface IdentityResponse extends Pod {
   readonly phase: "Waiting" | "Starting" | "Running";
   readonly volume: VolumeState;
   readonly memberId?: string;
   readonly etcdClusterId?: string;
-  /** With a Foreign volume that could be adopted: the EtcdCluster that has left it. */
+  /** For a Foreign volume that could be adopted, the EtcdCluster that left it behind. */
   readonly formerClusterUid?: string;
   readonly message?: string;
-  /** Clients that would be cut off if TLS were required. */
+  /** The number of client connections that would be closed if TLS were required. */
   readonly plainConnections?: number;
   /** A number that grows while a starting member or a learner catches up with its leader. */
   readonly progress?: number | undefined;
   readonly space?: SpaceReport | undefined;
 }
 
-/** Who this pod is, whose its volume is, and what it waits for. */
+/**
+ * Builds the identity response: the pod's identity, the state and owner of its volume, and what the member is waiting
+ * for.
+ */
 export function identityResponse({ podName, podUid, clusterUid }: Pod, phase: Phase): IdentityResponse {
   const pod = { podName, podUid, clusterUid };
   switch (phase.kind) {
