@@ -29,8 +29,8 @@ import { takeOver } from "./cluster/takeover/take-over.ts";
  * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules are tried in order, and
  * the first that returns a decision wins.
  *
- * The function is pure. It knows of earlier reconciles only what the status records (`observation.latched`), so an
- * operator that restarts after a crash reaches the same decision.
+ * The function is pure. Its only information about earlier reconciles is what the status records
+ * (`observation.recorded`), so an operator that restarts after a crash reaches the same decision.
  */
 export function plan(observation: Observation): Decision {
   const decision =
@@ -43,7 +43,10 @@ export function plan(observation: Observation): Decision {
   return waitIfBackingOff(observation, decision);
 }
 
-/** Chooses the next step for the cluster's pods and members. A takeover, a restore in place or a recovery takes precedence. */
+/**
+ * Chooses the next step for the cluster's pods and members. A takeover, an in-place restore or a recovery takes
+ * precedence.
+ */
 function planPodsAndMembers(observation: Observation): Decision {
   return (
     adoptPods(observation) ??
@@ -53,7 +56,10 @@ function planPodsAndMembers(observation: Observation): Decision {
   );
 }
 
-/** A restore in place stops every pod, so it does not begin while the API server would refuse the first new one. */
+/**
+ * Blocks an in-place restore from beginning while the API server would refuse the first new pod, because the restore
+ * stops every pod.
+ */
 function unlessSeedRefused(observation: Observation, decision: Decision | undefined): Decision | undefined {
   const refusal = decision?.step.kind === "BeginReplacement" ? podAt(observation, 0)?.replacementRefusal : undefined;
   return refusal === undefined ? decision : blockRestart(observation, refusal);
@@ -86,7 +92,7 @@ function planWithQuorum(observation: QuorateObservation): Decision {
   );
 }
 
-/** A cluster matches its spec only once its volumes have their size. */
+/** Reports the steady state. A cluster matches its spec only once its volumes have reached the desired size. */
 function planSteadyState(observation: QuorateObservation): Decision {
   const steady = steadyState(observation);
   return steady.reason === "AsWanted" ? (awaitExpansion(observation) ?? steady) : steady;

@@ -25,7 +25,7 @@ import { type StatefulSetState, statefulSet } from "./workload/stateful-set.ts";
 export interface ClusterState {
   /** Undefined if the plan has yet to create the StatefulSet, or something that it needs is missing. */
   readonly statefulSet: StatefulSetState | undefined;
-  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
+  /** Whether the members get a NetworkPolicy when the spec does not configure one. */
   readonly isRestricted: boolean;
   /** Whether the existing NetworkPolicy lets any client read the metrics. */
   readonly areMetricsOpen: boolean;
@@ -83,8 +83,8 @@ export type DesiredObject =
   | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
 
 /**
- * The desired NetworkPolicy. An operator that runs outside Kubernetes cannot name the source of its own traffic, so it
- * leaves the policy unchanged.
+ * Returns the desired NetworkPolicy. An operator that runs outside Kubernetes cannot name the source of its own
+ * traffic, so it leaves the policy unchanged.
  */
 function desiredNetworkPolicy(
   cluster: EtcdCluster,
@@ -97,9 +97,9 @@ function desiredNetworkPolicy(
 }
 
 /**
- * The desired certificate Secrets. They come before the StatefulSet, because its pods wait for them. Secrets that have
- * fallen out of use are kept, because applications may have them mounted. Secrets that no pod mounts yet come last,
- * because a quota may not allow all of them.
+ * Returns the desired certificate Secrets. They come before the StatefulSet, because its pods wait for them. Secrets
+ * that have fallen out of use are kept, because applications may have them mounted. Secrets that no pod mounts yet come
+ * last, because a ResourceQuota may not allow all of them.
  */
 function desiredCertificateSecrets(
   cluster: EtcdCluster,

@@ -1,7 +1,10 @@
 import type { AccessPeer } from "../types/cluster-spec/access-schema.ts";
 import type { NodeAffinity } from "../types/cluster-spec/node-affinity-schema.ts";
 
-/** The parts of Kubernetes' own objects that the operator writes. What it does not write it leaves to their defaults. */
+/**
+ * The metadata of an object that the operator owns. The types in this file contain only the fields that the operator
+ * writes. All other fields keep their Kubernetes defaults.
+ */
 export interface OwnedObjectMeta {
   readonly name: string;
   readonly namespace: string;
@@ -112,7 +115,10 @@ export interface Container {
   readonly volumeMounts: readonly VolumeMount[];
 }
 
-/** Never out of a Secret: whoever may see a process sees its environment, and so does everything that it starts. */
+/**
+ * An environment variable. It never comes from a Secret, because a process's environment is visible to anyone who can
+ * inspect the process, and to all of its child processes.
+ */
 export type EnvVar =
   | { readonly name: string; readonly value: string }
   | { readonly name: string; readonly valueFrom: { readonly fieldRef: { readonly fieldPath: string } } };
@@ -149,12 +155,12 @@ export type Volume =
   | { readonly name: string; readonly configMap: FileProjection & { readonly name: string } }
   | { readonly name: string; readonly persistentVolumeClaim: { readonly claimName: string; readonly readOnly?: true } };
 
-/** A token of the pod's ServiceAccount that nobody but the audience takes. */
+/** A token of the pod's ServiceAccount that only the given audience accepts. */
 export interface TokenSource {
   readonly serviceAccountToken: { readonly audience: string; readonly path: string };
 }
 
-/** Files of a Secret that need not be there. */
+/** The files of an optional Secret. */
 export interface SecretSource {
   readonly secret: {
     readonly name: string;
@@ -163,12 +169,15 @@ export interface SecretSource {
   };
 }
 
-/** The files that a Secret or a ConfigMap becomes. */
+/** The projection of a Secret or a ConfigMap into files. */
 export interface FileProjection {
   readonly defaultMode: number;
-  /** Those keys of it that are mounted; all of them if undefined. */
+  /** The keys to mount. Defaults to all keys. */
   readonly items?: readonly { readonly key: string; readonly path: string }[];
-  /** Whether the pod begins without it, too: kubelet tells only in events what it waits for. */
+  /**
+   * Whether the pod starts even if the object is missing. Otherwise the kubelet waits, and reports the cause only in
+   * events.
+   */
   readonly optional?: true;
 }
 
@@ -232,7 +241,7 @@ export interface ConfigMap {
   readonly data: Labels;
 }
 
-/** A certificate, with its key. */
+/** A Secret with a certificate and its private key. */
 export interface CertificateSecret {
   readonly apiVersion: "v1";
   readonly kind: "Secret";
@@ -266,7 +275,7 @@ export interface NetworkPolicy {
   readonly spec: {
     readonly podSelector: LabelSelector;
     readonly policyTypes: readonly ["Ingress"];
-    /** Each lets in whoever is in `from`, which is everybody if that is left out. */
+    /** Each rule allows the sources in `from`, or all sources if `from` is omitted. */
     readonly ingress: readonly {
       readonly from?: readonly AccessPeer[];
       readonly ports: readonly PolicyPort[];
@@ -292,12 +301,12 @@ export interface Job {
   };
 }
 
-/** What a Job does about a pod that failed: the first rule that fits counts. */
+/** A rule for how a Job handles a failed pod. The first matching rule applies. */
 export type PodFailureRule =
   | {
       readonly action: "FailJob";
       readonly onExitCodes: {
-        /** Any of them if undefined. */
+        /** If undefined, the rule applies to every container. */
         readonly containerName?: string;
         readonly operator: "In";
         readonly values: readonly number[];

@@ -2,14 +2,17 @@ import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { takeoverAnchorName, clusterLabels } from "../types/names.ts";
 import type { OwnerReference, OwnedObjectMeta } from "./kubernetes-objects.ts";
 
-/** What ownership needs to know of an owner. */
+/** The fields of an object that an owner reference to it needs. */
 export interface Owner {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: { readonly name: string; readonly uid: string };
 }
 
-/** Metadata of an object of a cluster: its labels, and the cluster as its owner, so that it goes when the cluster goes. */
+/**
+ * Returns the metadata of an object that belongs to a cluster. It has the cluster's labels, and the cluster as its
+ * owner, so that the object is deleted along with the cluster.
+ */
 export function ownedMetadata(cluster: EtcdCluster, name: string): OwnedObjectMeta {
   return {
     name,
@@ -19,7 +22,10 @@ export function ownedMetadata(cluster: EtcdCluster, name: string): OwnedObjectMe
   };
 }
 
-/** During a takeover the etcd needs the members, so a second owner keeps their objects through a foreground deletion. */
+/**
+ * Returns the second owner reference during a takeover. The source etcd depends on the members, so their objects must
+ * survive a foreground deletion.
+ */
 function takeoverAnchorReferences({ metadata, status }: EtcdCluster): readonly OwnerReference[] {
   const uid = status?.takeOver?.anchorUID;
   return uid === undefined
@@ -27,7 +33,7 @@ function takeoverAnchorReferences({ metadata, status }: EtcdCluster): readonly O
     : [{ apiVersion: "v1", kind: "ConfigMap", name: takeoverAnchorName(metadata.name), uid }];
 }
 
-/** The one controller of an object. */
+/** Returns the owner reference that makes the given owner the single controller of an object. */
 export function ownerReference({ apiVersion, kind, metadata: { name, uid } }: Owner): OwnerReference {
   return { apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true };
 }

@@ -1,15 +1,18 @@
-/** What the operator knows of itself and hands on to the pods that it makes. */
+/** The operator's own settings that it passes on to the pods that it creates. */
 export interface Platform {
-  /** The operator's own image, which is also that of the members and of the Jobs. */
+  /** The operator's own image, which the Jobs and, by default, the members also run. */
   readonly image: string;
-  /** The operator's own release, which members run unless a spec names another. */
+  /** The operator's own version, which the members run unless their spec sets another. */
   readonly version: string;
-  /** The namespace of the operator's own pod, from where it reaches the members; undefined: it runs in none. */
+  /**
+   * The namespace of the operator's pod, from which it connects to the members. Undefined if the operator runs outside
+   * Kubernetes.
+   */
   readonly podNamespace: string | undefined;
-  /** Whether admission gives pods their user and group ids, as on OpenShift. */
+  /** Whether an admission controller assigns the pods' user and group IDs, as on OpenShift. */
   readonly assignsUserIds?: boolean;
-  /** The DNS domain of the Kubernetes cluster; cluster.local if undefined. */
+  /** The DNS domain of the Kubernetes cluster. Defaults to cluster.local. */
   readonly clusterDomain?: string;
-  /** The public half of the key that signs permits: 32 bytes in base64. */
+  /** The public key that verifies permits: 32 bytes in base64. */
   readonly permitPublicKey: string;
 }

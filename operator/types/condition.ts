@@ -22,7 +22,7 @@ const CONDITION = {
   },
 } as const satisfies Schema;
 
-/** `status.conditions` of every kind. */
+/** The schema of `status.conditions` for every kind. */
 export const CONDITIONS = {
   type: "array",
   description: "The latest observations of the object's state, one per condition type.",
@@ -32,10 +32,10 @@ export const CONDITIONS = {
   items: CONDITION,
 } as const satisfies Schema;
 
-/** One condition of an object, as metav1.Condition. */
+/** One condition of an object, equivalent to metav1.Condition. */
 export type Condition = FromSchema<typeof CONDITION>;
 
-/** What a controller says about a condition; when it began is found out by `setCondition`. */
+/** The fields of a condition that a controller provides. `setCondition` determines the transition time. */
 export interface ConditionUpdate<Type extends string = string> {
   readonly type: Type;
   readonly status: Condition["status"];
@@ -44,8 +44,9 @@ export interface ConditionUpdate<Type extends string = string> {
 }
 
 /**
- * The conditions with one of them set. `lastTransitionTime` moves only when the status changes: a new reason or message
- * does not restart the clock of a wait. The order of the others is kept, a new one goes last.
+ * Returns the conditions with the update applied. `lastTransitionTime` changes only when the status changes, so a new
+ * reason or message does not reset a timeout that is measured from it. Existing conditions keep their order, and a new
+ * one is appended.
  */
 export function setCondition(
   conditions: readonly Condition[] | undefined,
@@ -62,17 +63,17 @@ export function setCondition(
     : [...(conditions ?? []), updated];
 }
 
-/** The condition of that type, if there is one. */
+/** Returns the condition of the given type, if there is one. */
 export function findCondition(conditions: readonly Condition[] | undefined, type: string): Condition | undefined {
   return conditions?.find((condition) => condition.type === type);
 }
 
-/** Whether the condition is there and True. */
+/** Checks whether the condition exists and is True. */
 export function isTrue(conditions: readonly Condition[] | undefined, type: string): boolean {
   return findCondition(conditions, type)?.status === "True";
 }
 
-/** A moment as metav1.Time writes it: RFC 3339 in UTC, whole seconds. */
+/** Formats a time as metav1.Time does: RFC 3339 in UTC, with whole seconds. */
 export function timestamp(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d{3}Z$/, "Z");
 }

@@ -25,7 +25,7 @@ const ENVELOPE = {
   metadata: { type: "object" },
 } as const satisfies Readonly<Record<string, Schema>>;
 
-/** The CustomResourceDefinition that teaches an API server a kind. */
+/** Builds the CustomResourceDefinition that registers a kind with the API server. */
 export function customResourceDefinition(definition: KindDefinition): object {
   const { kind, plural, singular, shortNames, schema, columns, scale, hasStatus } = definition;
   return {
@@ -60,8 +60,8 @@ export function customResourceDefinition(definition: KindDefinition): object {
 }
 
 /**
- * The schema with each default written out to its leaves. The API server runs the rules of an object on its default as it
- * stands there, so `{}` would break every rule that reads a field with a default of its own.
+ * Returns the schema with the nested defaults filled into each default value. The API server validates an object's
+ * default exactly as it is written, so `{}` would fail every rule that reads a nested field with its own default.
  */
 function withExpandedDefaults(schema: Schema): Schema {
   const { items, properties, additionalProperties } = schema;

@@ -1,4 +1,4 @@
-/** What an event means, and whether it wants a person's attention. */
+/** The meaning of an event, and whether it needs an administrator's attention. */
 interface EventKind {
   readonly type: "Normal" | "Warning";
   readonly meaning: string;
@@ -13,7 +13,7 @@ export const EVENT_REASONS = {
   ConditionChanged: { type: "Normal", meaning: "the status or reason of a condition changed" },
   ActionNeeded: { type: "Warning", meaning: "a condition needs manual intervention" },
 
-  // The life of a cluster.
+  // Cluster lifecycle.
   ClusterCreated: { type: "Normal", meaning: "the cluster's objects were created" },
   TakeOverStarted: { type: "Normal", meaning: "a running etcd has passed the checks of a takeover" },
   TakeOverEnded: { type: "Normal", meaning: "a takeover has finished or given back" },
@@ -45,7 +45,7 @@ export const EVENT_REASONS = {
   LearnerStuck: { type: "Warning", meaning: "a learner did not catch up in time and was removed" },
   PodDeleted: { type: "Normal", meaning: "a pod was deleted" },
   ClaimDeleted: { type: "Normal", meaning: "the PVC of a removed member was deleted" },
-  // Space.
+  // Disk space.
   DefragmentationStarted: { type: "Normal", meaning: "the operator started to defragment a member" },
   AlarmDisarmed: { type: "Normal", meaning: "the operator disarmed the NOSPACE alarm" },
   VolumesGrowing: { type: "Normal", meaning: "the operator is expanding the volumes because of spec.storage.autoGrow" },
@@ -53,7 +53,7 @@ export const EVENT_REASONS = {
   RenewalStarted: { type: "Normal", meaning: "the operator started to replace volumes" },
   RenewalBlocked: { type: "Warning", meaning: "a volume has to be replaced, and that needs manual intervention" },
   StatefulSetReplaced: { type: "Normal", meaning: "the StatefulSet is re-created with another claim template" },
-  // Trouble.
+  // Failures.
   QuorumLost: {
     type: "Warning",
     meaning: "no majority of the voters is healthy; the operator removes no member and deletes no volume",
@@ -90,7 +90,7 @@ export const EVENT_REASONS = {
     type: "Warning",
     meaning: "an object that the cluster needs already exists and has another owner; the operator leaves it unchanged",
   },
-  // Changes of the template.
+  // Pod template changes.
   RolloutStarted: { type: "Normal", meaning: "a rolling restart of outdated pods started" },
   RolloutStalled: { type: "Warning", meaning: "a restarted pod has not become healthy, so no other pod is restarted" },
   RolloutCompleted: { type: "Normal", meaning: "all pods run the current pod template" },

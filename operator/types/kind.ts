@@ -15,11 +15,11 @@ export interface Column {
   readonly type: "string" | "integer" | "date";
   readonly jsonPath: string;
   readonly description: string;
-  /** 0 is always shown, 1 only with `-o wide`. */
+  /** A column with priority 0 is always shown, and one with priority 1 only with `-o wide`. */
   readonly priority?: 0 | 1;
 }
 
-/** All that a CustomResourceDefinition says about a kind. */
+/** The information from which a kind's CustomResourceDefinition is generated. */
 export interface KindDefinition {
   readonly kind: string;
   readonly plural: string;
@@ -27,7 +27,7 @@ export interface KindDefinition {
   readonly shortNames: readonly string[];
   readonly schema: Schema;
   readonly columns: readonly Column[];
-  /** Whether `kubectl scale` works, and where its numbers are. */
+  /** The paths of the scale subresource. Set if the kind supports `kubectl scale`. */
   readonly scale?: {
     readonly specReplicasPath: string;
     readonly statusReplicasPath: string;
@@ -36,7 +36,7 @@ export interface KindDefinition {
   readonly hasStatus: boolean;
 }
 
-/** The column that every kind ends with. */
+/** The Age column, which every kind has. */
 export const AGE: Column = {
   name: "Age",
   type: "date",
@@ -44,7 +44,7 @@ export const AGE: Column = {
   description: "Time since the object was created.",
 };
 
-/** A column that shows whether a condition holds. */
+/** Returns a column that shows the status of a condition. */
 export function conditionColumn(type: string, description: string): Column {
   return { name: type, type: "string", jsonPath: `.status.conditions[?(@.type=="${type}")].status`, description };
 }

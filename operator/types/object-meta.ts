@@ -6,14 +6,17 @@ export interface ObjectMeta {
   readonly generation?: number;
   readonly resourceVersion?: string;
   readonly creationTimestamp?: string;
-  /** Set as soon as somebody has asked for the deletion: finalizers still hold the object. */
+  /** Set once deletion has been requested, while finalizers still keep the object. */
   readonly deletionTimestamp?: string;
   readonly labels?: { readonly [key: string]: string };
   readonly annotations?: { readonly [key: string]: string };
   readonly finalizers?: readonly string[];
 }
 
-/** An object of one of our kinds. A status is missing until the operator has seen the object for the first time. */
+/**
+ * An object of one of Kvorum's kinds. The status may be absent until the operator has reconciled the object for the
+ * first time.
+ */
 export interface CustomResource<Kind extends string, Spec, Status> {
   readonly apiVersion: "kvorum.io/v1alpha1";
   readonly kind: Kind;

@@ -6,19 +6,19 @@ import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";
 import type { JobProblem } from "./job-outcome.ts";
 
-/** A cause that keeps returning leads to at most one extra backup in this time. */
+/** A recurring cause triggers at most one extra backup per interval. */
 const EXTRA_BACKUP_INTERVAL_MS = 900_000;
-/** The archiver has seen a backup this long after its completion. */
+/** How long the archiver may take to discover a completed backup. */
 const BACKUP_DISCOVERY_MS = 15_000;
-/** A time that is this much later than a backup's completion means at least the backup's revision. */
+/** Any time at least this long after a backup's completion resolves to the backup's revision or a later one. */
 const BACKUP_TIME_MARGIN_MS = 10_000;
 
-/** What the archiver has reported, or why there is no report. */
+/** The state that the archiver reported, or the reason why there is no report. */
 export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: JobProblem };
 
 type Archiving = ConditionUpdate<"Archiving">;
 
-/** Why a schedule with `spec.archive` should have no archiver at the moment. */
+/** Returns the reason why a schedule with `spec.archive` should not run an archiver at the moment, if there is one. */
 export function archiveObstacle(
   { schedule, obstacle }: ObservedSchedule,
   cluster: EtcdCluster | undefined,
@@ -32,12 +32,18 @@ export function archiveObstacle(
   return { reason: "NotFounded", message: `EtcdCluster ${metadata.name} is not bootstrapped yet` };
 }
 
-/** The archiver stays with the previous data during an in-place restore, because their members still acknowledge writes at first. */
+/**
+ * Returns the ID of the cluster to archive. During an in-place restore this is the previous cluster, because its
+ * members still acknowledge writes at first.
+ */
 export function archivedClusterId({ status }: EtcdCluster): string | undefined {
   return status?.clusterID ?? status?.restoring?.formerClusterID;
 }
 
-/** `status.archive` and the condition Archiving. Without a report, the last known window stays, and the lag grows. */
+/**
+ * Computes `status.archive` and the Archiving condition. Without a report from the archiver, the last known window is
+ * kept and the lag grows.
+ */
 export function archiveStatus(
   observed: ObservedSchedule,
   archiver: ObservedArchiver,
@@ -62,13 +68,13 @@ export function archiveStatus(
   return { archive, condition: archivingCondition(observed, archiver.state) };
 }
 
-/** Why the schedule takes a backup out of turn now. Undefined if it takes none. */
+/** Returns the reason to take an unscheduled backup now, or undefined if none is due. */
 export function extraBackupCause(observed: ObservedSchedule, archiver: ObservedArchiver): string | undefined {
   if (!("state" in archiver) || observed.active.length > 0 || archiver.state.problem) return undefined;
   return extraBackupDueMs(observed, archiver.state) <= observed.nowMs ? archiver.state.backupCause : undefined;
 }
 
-/** Whether the archive has no window only because the archiver has not seen a new backup yet. */
+/** Checks whether the archive lacks a recovery window only because the archiver has not discovered a new backup yet. */
 export function isWindowImminent({ backups, nowMs }: ObservedSchedule, archiver: ObservedArchiver): boolean {
   const isNew = backups.some(({ status }) => nowMs - Date.parse(status?.verifiedAt ?? "") < BACKUP_DISCOVERY_MS);
   return isNew && "state" in archiver && archiver.state.archive.revision === undefined;
@@ -86,7 +92,10 @@ function extraBackupDueMs({ backups }: ObservedSchedule, { backupCause, archive 
   return Math.max(0, ...times.filter((ms) => !Number.isNaN(ms)));
 }
 
-/** The retention goes on without an archiver, so the last known window starts at the oldest backup that is left in it. */
+/**
+ * Moves the start of the last known window to the oldest backup that remains in it. Retention keeps deleting backups
+ * while no archiver runs.
+ */
 function trimToRetention(archive: ArchiveStatus, { backups }: ObservedSchedule): ArchiveStatus {
   const { recoverableFrom = "", time = "", revision = 0, untimed: _untimed, ...rest } = archive;
   const completedMs = backups
@@ -102,7 +111,10 @@ function trimToRetention(archive: ArchiveStatus, { backups }: ObservedSchedule):
   return fromMs <= Date.parse(time) ? { ...archive, recoverableFrom: timestamp(fromMs) } : { ...rest, revision };
 }
 
-/** What the archiver does not know: a gap that has expired, and the end of the previous cluster's archive. */
+/**
+ * Returns the fields that the archiver cannot report: a gap that has expired, and the end of the previous cluster's
+ * archive.
+ */
 function preservedFields(
   { clusterID, revision, lastGap, previous }: ArchiveStatus,
   reported: ArchiveStatus,
@@ -133,7 +145,7 @@ function archivingCondition(observed: ObservedSchedule, state: ArchiverState): A
   return { type: "Archiving", status: "True", reason: "Archiving", message: parts.join("; ") };
 }
 
-/** What the wait for a backup depends on. */
+/** Describes the backup that the archiver is waiting for: the one that is running, or when the next one starts. */
 function awaitedBackupMessage(observed: ObservedSchedule, state: ArchiverState): string {
   const { active, backups, nowMs } = observed;
   const running = backups.find(({ metadata }) => metadata.name === active[0]);
@@ -146,7 +158,7 @@ function notArchiving({ reason, message }: JobProblem): Archiving {
   return { type: "Archiving", status: "False", reason, message: truncateMessage(message) };
 }
 
-/** Each write of the status causes another reconcile, so the lag changes only every ten seconds. */
+/** Rounds the lag down to a multiple of ten seconds, because each status write triggers another reconcile. */
 function roundLag(seconds: number): number {
   return Math.floor(seconds / 10) * 10;
 }

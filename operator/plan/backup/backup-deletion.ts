@@ -3,37 +3,39 @@ import { FINALIZERS } from "../../types/names.ts";
 import { ownsKey, sharesSnapshot } from "./backup-record.ts";
 import type { JobOutcome } from "./job-outcome.ts";
 
-/** So long the deletion of a stored snapshot is tried before the object is let go without it. */
+/** How long to try deleting a stored snapshot before the finalizer is removed anyway. */
 const STORED_LIMIT_MS = 3_600_000;
-/** The same where nothing was ever stored, as far as anybody knows: there is little to lose. */
+/**
+ * The same limit for a backup that has no record of a stored snapshot. It is shorter, because there is little to lose.
+ */
 const UNSTORED_LIMIT_MS = 600_000;
 /**
- * So long a store that is gone is waited for: it may be about to be made anew. When a namespace goes, its stores go first,
- * and it waits for its backups.
+ * How long to wait for a missing store, which may be about to be re-created. The limit is short because a namespace
+ * deletion removes the stores first and then waits for the backups.
  */
 const STORE_GONE_LIMIT_MS = 60_000;
-/** How long to wait after a Job that has failed, until another one tries. */
+/** The delay between a failed Job and the next attempt. */
 const RETRY_MS = 60_000;
-/** How often to look whether the time is over. */
+/** How often to check whether the time limit has passed. */
 const POLL_MS = 30_000;
 
-/** What a decision about the deletion of a backup rests on. */
+/** The observed state of an EtcdBackup that is being deleted. */
 export interface DeletionObservation {
   readonly nowMs: number;
   readonly backup: EtcdBackup;
   readonly hasStore: boolean;
-  /** Whether it was deleted with `--cascade=orphan`. */
+  /** Whether the backup was deleted with `--cascade=orphan`. */
   readonly isOrphaning?: boolean;
   readonly upload: JobOutcome;
-  /** Whether a pod of the upload may still write. */
+  /** Whether a pod of the upload Job may still be writing. */
   readonly isUploading: boolean;
   readonly deletion: JobOutcome;
 }
 
-/** What comes next for a backup that is being deleted. */
+/** The next action for an EtcdBackup that is being deleted. */
 export type DeletionStep =
   | { readonly kind: "None" }
-  /** Kubernetes may take the object away; `message`: what is left behind. */
+  /** Remove the finalizer. If a snapshot may remain in the store, `leftBehind` gives the reason. */
   | { readonly kind: "Release"; readonly leftBehind?: string }
   | { readonly kind: "DeleteJob"; readonly purpose: "upload" | "delete" }
   | { readonly kind: "CreateJob"; readonly key: string }

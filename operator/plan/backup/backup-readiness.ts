@@ -5,21 +5,21 @@ import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus } from "../../types/cluster/etcd-cluster-status.ts";
 
-/** The newest backup that succeeded, as `status.lastBackup` has it. */
+/** The newest successful backup, as recorded in `status.lastBackup`. */
 export type LastBackup = NonNullable<EtcdClusterStatus["lastBackup"]>;
 
-/** What is known of a cluster's backups. */
+/** The observed backups and backup schedules of a cluster. */
 export interface ClusterBackups {
-  /** Backups of an earlier cluster of that name are not this one's. */
+  /** Distinguishes this cluster's backups from those of an earlier cluster with the same name. */
   readonly clusterUid: string;
-  /** All that name the cluster, in whatever state. */
+  /** All backups that refer to the cluster by name, in any phase. */
   readonly backups: readonly EtcdBackup[];
   readonly schedules: readonly EtcdBackupSchedule[];
-  /** `status.lastBackup` so far: the object of a backup may be gone while its snapshot is not. */
+  /** The current `status.lastBackup`. A snapshot may still exist after its EtcdBackup is deleted. */
   readonly lastBackup: LastBackup | undefined;
 }
 
-/** What a cluster's status says about its backups. */
+/** The part of a cluster's status that describes its backups. */
 export interface BackupReadiness {
   readonly condition: ConditionUpdate<"BackupReady"> & { readonly reason: ClusterReason };
   readonly lastBackup: LastBackup | undefined;
@@ -31,7 +31,8 @@ export interface BackupReadiness {
  * cluster, which serves without backups.
  */
 export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: ClusterBackups): BackupReadiness {
-  // A backup from the archive is new by its date and old by its data, and fails if its target is wrong.
+  // Ignore backups built from the archive: they have a recent date but old data, and they fail if their target is
+  // wrong.
   const ownBackups = backups.filter(
     ({ spec, status }) =>
       !spec.fromArchive && (spec.external ? EXTERNAL_FOLDER : (status?.clusterUID ?? clusterUid)) === clusterUid,
@@ -69,7 +70,10 @@ function noBackupMessage(schedules: readonly EtcdBackupSchedule[]): string {
   return `${prefix}: create an EtcdBackupSchedule or an EtcdBackup`;
 }
 
-/** The backup of a volume is none: its member may have stopped long before. */
+/**
+ * Returns the backup if it counts as a success. A volume backup does not count, because its member may have stopped
+ * long before.
+ */
 function asSuccess({
   metadata: { name },
   spec,

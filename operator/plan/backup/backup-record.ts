@@ -9,14 +9,14 @@ import { backupOutcome } from "./finished-backup.ts";
  * that copy objects drop the status and keep annotations.
  */
 interface BackupRecord {
-  /** Names of the backup, its cluster and its store. A copy that changes one of them is a new backup. */
+  /** The names of the backup, its cluster and its store. A copy that changes one of them is a new backup. */
   readonly of: string;
   /** UID of the object that took the backup. */
   readonly uid: string;
   readonly status: EtcdBackupStatus;
 }
 
-/** The annotation that a backup still needs; undefined if it has not finished, or has the annotation already. */
+/** Returns the annotation value to write, or undefined if the backup has not finished or is already annotated. */
 export function missingRecord(backup: EtcdBackup): string | undefined {
   const { status } = backup;
   if (!status || backupOutcome(backup) === undefined) return undefined;
@@ -25,7 +25,7 @@ export function missingRecord(backup: EtcdBackup): string | undefined {
   return JSON.stringify({ of: backupIdentity(backup), uid: backup.metadata.uid, status } satisfies BackupRecord);
 }
 
-/** The status of the finished backup that this object is a copy of; undefined if it is none. */
+/** Returns the status of the finished backup that this object is a copy of, or undefined if it is not a copy. */
 export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined {
   const { annotations, generation: observedGeneration = 0 } = backup.metadata;
   const { of, status } = parseRecord(annotations?.[ANNOTATIONS.snapshot]);
@@ -45,14 +45,20 @@ export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined
   };
 }
 
-/** Whether it is a copy that no user has given the snapshot. The original may still exist in another Kubernetes. */
+/**
+ * Checks whether the backup is a copy that has not been annotated as the snapshot's owner. The original may still exist
+ * in another Kubernetes cluster.
+ */
 export function sharesSnapshot(backup: EtcdBackup): boolean {
   const { annotations, uid } = backup.metadata;
   const record = parseRecord(annotations?.[ANNOTATIONS.snapshot]);
   return record.of === backupIdentity(backup) && record.uid !== uid && annotations?.[ANNOTATIONS.ownsSnapshot] !== uid;
 }
 
-/** Whether the key is one that this backup would write. A copy in another namespace must not delete the original's snapshot. */
+/**
+ * Checks whether this backup would write to the key. A copy in another namespace must not delete the original's
+ * snapshot.
+ */
 export function ownsKey({ metadata, spec }: EtcdBackup, key: string): boolean {
   const place = parseSnapshotKey(key);
   return (

@@ -1,18 +1,19 @@
 import { timestamp } from "../../types/condition.ts";
 
-/** What a schedule's status remembers of its times. */
+/** The state that determines which of a schedule's times have been handled. */
 export interface ScheduleCursorState {
   readonly nowMs: number;
   readonly createdMs: number;
-  /** Whether the status was written at all, and whether since the last change of the spec. */
+  /** When the status was last written: never, before the last change of the spec, or for the current spec. */
   readonly seen: "Never" | "Before" | "Current";
-  /** `status.nextScheduleTime`: every earlier time of the schedule is dealt with. */
+  /** `status.nextScheduleTime`. All earlier scheduled times have been handled. */
   readonly nextMs: number | undefined;
 }
 
 /**
- * From when on the times of a schedule are to be dealt with (that moment is not among them). A schedule that was suspended
- * or could not be read begins anew; so does a changed one, but for what was due before anybody saw the change.
+ * Returns the time after which scheduled times still need handling. A schedule that was suspended or invalid restarts
+ * from the current time. So does a changed schedule, except for times that were due before the operator observed the
+ * change.
  */
 export function scheduleCursorMs({ nowMs, createdMs, seen, nextMs }: ScheduleCursorState): number {
   if (seen === "Never") return createdMs;
@@ -20,25 +21,25 @@ export function scheduleCursorMs({ nowMs, createdMs, seen, nextMs }: ScheduleCur
   return seen === "Current" ? nextMs - 1 : Math.min(nextMs - 1, nowMs);
 }
 
-/** What a decision about a schedule rests on. */
+/** The input of `scheduleDecision`. */
 export interface ScheduleObservation {
   readonly nowMs: number;
-  /** Its times that are not dealt with, oldest first. */
+  /** The scheduled times that are due and not yet handled, oldest first. */
   readonly dueMs: readonly number[];
-  /** Times for which there is a backup. */
+  /** The scheduled times that already have a backup. */
   readonly begunMs: readonly number[];
   readonly startingDeadlineMs: number | undefined;
-  /** Backups of this schedule that have not ended. */
+  /** The names of this schedule's unfinished backups. */
   readonly active: readonly string[];
-  /** Why no backup could be taken whatever the time is. */
+  /** The reason why no backup can be taken, regardless of the time. */
   readonly obstacle: string | undefined;
 }
 
-/** What to do about the times that have come. */
+/** The decision about the scheduled times that are due. */
 export interface ScheduleDecision {
-  /** The time to begin a backup for. */
+  /** The scheduled time to start a backup for. */
   readonly beginMs: number | undefined;
-  /** Times for which none is begun, in sentences for events. */
+  /** The skipped times, each group with the text of its event. */
   readonly skips: readonly { readonly count: number; readonly note: string }[];
 }
 

@@ -10,18 +10,23 @@ export type BackupSource =
       readonly kind: "Ready";
       readonly clusterUid: string;
       readonly clusterId: string;
-      /** Pod of the first endpoint. */
+      /** The name of the first endpoint's pod. */
       readonly member: string;
-      /** Client URLs, the best one first. The Job looks again: much may have happened before it runs. */
+      /**
+       * Client URLs in order of preference. The Job checks them again, because the cluster may change before it runs.
+       */
       readonly endpoints: readonly string[];
-      /** Whether it is to be that member, whatever state it is in. */
+      /** Whether the backup must use this member, regardless of its state. */
       readonly isAlone: boolean;
-      /** The claim that is read instead of asking a member. */
+      /** The claim to read instead of requesting a snapshot from a member. */
       readonly claim?: string;
     }
   | { readonly kind: "Unavailable"; readonly reason: string; readonly message: string };
 
-/** A backup from the archive needs no cluster. Its Job finds out which one the archive is of. */
+/**
+ * The source of a backup that is built from the archive. It needs no cluster: the Job determines which cluster the
+ * archive belongs to.
+ */
 export const ARCHIVE_SOURCE: BackupSource = {
   kind: "Ready",
   clusterUid: FROM_ARCHIVE_FOLDER,
@@ -33,7 +38,7 @@ export const ARCHIVE_SOURCE: BackupSource = {
 
 /**
  * Chooses the members to take a snapshot from: healthy followers, the most up-to-date one first, and then the leader. A
- * member that the backup names (`wish`) need not be healthy, because it may be the only one left.
+ * member that the backup names (`requestedMember`) need not be healthy, because it may be the only one left.
  */
 export function backupSource(name: string, cluster: EtcdCluster | undefined, requestedMember?: string): BackupSource {
   if (!cluster) return unavailable("ClusterNotFound", `EtcdCluster ${name} does not exist in this namespace`);
@@ -101,7 +106,7 @@ function singleMemberSource(
   };
 }
 
-/** Whether all members take clients with TLS: then the Job is one of them. */
+/** Checks whether all members accept TLS clients. If so, the Job connects with TLS. */
 function hasTls({ tls }: EtcdClusterStatus): boolean {
   return tls !== undefined && tls.mode !== "Disabled";
 }

@@ -7,13 +7,19 @@ import { truncateMessage, waitingSince } from "./status-message.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
 
-/** What a Job of a backup came to that stored a snapshot. */
+/** The result of a backup Job that stored a snapshot. */
 export type StoredBackup = Extract<JobResult, { readonly ok: true; readonly command: "backup-upload" }>;
 
-/** The reason of `Failed` after a Job was lost: it is begun once more, and a second loss is final. */
+/**
+ * The reason of the `Failed` condition after a Job was lost. The Job is re-created once, and a second loss fails the
+ * backup.
+ */
 export const JOB_LOST = "JobLost";
 
-/** The status of an EtcdBackup whose Job cannot be created yet. Each function below builds the status of one stage. */
+/**
+ * Builds the status of an EtcdBackup whose Job cannot be created yet. Each function below builds the status of one
+ * stage.
+ */
 export function pendingStatus(
   backup: EtcdBackup,
   { reason, message }: { readonly reason: string; readonly message: string },
@@ -28,7 +34,10 @@ export function pendingStatus(
   );
 }
 
-/** A backup whose Job is about to be made: what it will write is known before it can write. */
+/**
+ * Builds the status of a backup whose Job is about to be created. It records the snapshot's key before the Job can
+ * write to it.
+ */
 export function startingStatus(
   backup: EtcdBackup,
   target: Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>,
@@ -43,7 +52,7 @@ export function startingStatus(
   );
 }
 
-/** A backup whose Job runs, perhaps not well. */
+/** Builds the status of a backup whose Job is running, including any problem that the Job has. */
 export function runningStatus(
   backup: EtcdBackup,
   job: string,
@@ -64,7 +73,9 @@ export function runningStatus(
   return withConditions(backup, { phase: "Running", startedAt, message }, updates, nowMs);
 }
 
-/** A backup whose Job was lost: it goes back to where its Job is made, once. */
+/**
+ * Builds the status of a backup whose Job was lost. The backup returns to Pending, so that the Job is re-created once.
+ */
 export function lostStatus(backup: EtcdBackup, message: string, nowMs: number): EtcdBackupStatus {
   const lost: Update = { type: "Failed", status: "False", reason: JOB_LOST, message };
   return withConditions(
@@ -75,7 +86,7 @@ export function lostStatus(backup: EtcdBackup, message: string, nowMs: number): 
   );
 }
 
-/** A backup that will not be. */
+/** Builds the status of a backup that has failed permanently. */
 export function failedStatus(
   backup: EtcdBackup,
   { reason, message: fullMessage }: { readonly reason: string; readonly message: string },
@@ -90,7 +101,7 @@ export function failedStatus(
   return withConditions(backup, { phase: "Failed", message }, updates, nowMs);
 }
 
-/** A backup that is stored; its Job has read it back before it said so. */
+/** Builds the status of a stored backup. The Job has read the snapshot back before reporting success. */
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
   const { revision, sizeBytes, uri, logTrouble, note, sourceRevision } = result;
   const warning = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
@@ -124,7 +135,10 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
   return withConditions(backup, fields, updates, nowMs);
 }
 
-/** The pod behind a client URL; the URL itself if it is none of the cluster's. */
+/**
+ * Returns the name of the pod behind a client URL. For a URL outside the cluster, returns `spec.member` or else the URL
+ * itself.
+ */
 function endpointMember(
   { metadata: { namespace }, spec: { clusterRef, member } }: EtcdBackup,
   endpoint: string,

@@ -7,26 +7,26 @@ import type { JobOutcome, JobProblem } from "./job-outcome.ts";
 import type { BackupSource } from "./backup-source.ts";
 import { JOB_LOST, type StoredBackup } from "./backup-status.ts";
 
-/** The Job of a backup that went well is kept so long for whoever wants to read its log, one that failed longer. */
+/** How long a finished Job is kept so that users can read its log. A failed Job is kept longer. */
 const VERIFIED_JOB_TTL_MS = 3_600_000;
 const FAILED_JOB_TTL_MS = 24 * 3_600_000;
 
-/** What a decision about a backup rests on. */
+/** The observed state of an EtcdBackup, and the only input of `backupStep`. */
 export interface BackupObservation {
   readonly nowMs: number;
   readonly backup: EtcdBackup;
   readonly source: BackupSource;
   readonly hasStore: boolean;
-  /** Whether the store is a claim, which may keep a pod from beginning as well as a member's does. */
+  /** Whether the store is a claim. Like a member's claim, it can prevent the Job's pod from starting. */
   readonly isStoreOnVolume?: boolean;
   readonly upload: JobOutcome;
 }
 
 /** The next action for an EtcdBackup. Every step is safe to repeat, even after a crash at any point. */
 export type BackupStep =
-  /** It cannot begin yet. */
+  /** The backup cannot start yet. */
   | ({ readonly kind: "Wait" } & JobProblem)
-  /** Write down where the snapshot will be, before anything can write there. */
+  /** Record the snapshot's location in the status before anything can write there. */
   | { readonly kind: "RecordTarget"; readonly target: SnapshotTarget }
   | {
       readonly kind: "CreateJob";
@@ -38,16 +38,16 @@ export type BackupStep =
       readonly claim?: string;
     }
   | { readonly kind: "Follow"; readonly problem?: JobProblem }
-  /** The Job succeeded and nobody can read any more what it came to: another one says it again. */
+  /** Delete the Job. If it succeeded but its result can no longer be read, the next Job reports the result again. */
   | { readonly kind: "DeleteJob" }
   | { readonly kind: "Repeat"; readonly message: string }
-  /** It is a copy of a finished backup, and gets that one's status. */
+  /** The object is a copy of a finished backup. Give it the original's status. */
   | { readonly kind: "Recognize"; readonly status: EtcdBackupStatus }
   | { readonly kind: "Record"; readonly result: StoredBackup }
   | ({ readonly kind: "Fail" } & JobProblem)
   | { readonly kind: "None"; readonly retryMs?: number };
 
-/** What is known of a snapshot before it exists. */
+/** The facts about a snapshot that are recorded before it is taken. */
 export type SnapshotTarget = Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>;
 
 /**
@@ -85,7 +85,10 @@ export function backupStep(observation: BackupObservation): BackupStep {
   }
 }
 
-/** A volume is not waited for: the Job would come between a member and its claim at some later time. */
+/**
+ * Returns the reason to fail a volume backup. Such a backup never waits for its volume, because the Job could later
+ * block a member from using its claim.
+ */
 function volumeFailure({ source, upload, isStoreOnVolume }: BackupObservation): JobProblem | undefined {
   if (upload.kind === "Succeeded") return undefined;
   if (source.kind === "Unavailable") return { reason: source.reason, message: source.message };
@@ -106,14 +109,17 @@ function startBackup({ backup, source, hasStore }: BackupObservation): BackupSte
   const { clusterUid, clusterId, member, endpoints, isAlone, claim } = source;
   const key = snapshotKey({ namespace, cluster: clusterRef.name, clusterUid, backup: name });
   const { status } = backup;
-  // A cluster that was made anew under the old name is another one.
+  // A cluster that was re-created under the same name is a different cluster.
   if (status?.key !== key || status.clusterUID !== clusterUid) {
     return { kind: "RecordTarget", target: { key, clusterUID: clusterUid, clusterID: clusterId, member } };
   }
   return { kind: "CreateJob", key, clusterUid, clusterId, endpoints, isAlone, ...(claim !== undefined && { claim }) };
 }
 
-/** A Job may be repeated without harm: what the first one has stored is found and told again. */
+/**
+ * Re-creates a lost Job once. This is safe, because the second Job finds and reports any snapshot that the first one
+ * stored.
+ */
 function handleLostJob({ backup }: BackupObservation): BackupStep {
   const isSecondLoss = findCondition(backup.status?.conditions, "Failed")?.reason === JOB_LOST;
   const message = `${describeJob(backup)} was deleted before its result could be read`;
@@ -125,11 +131,11 @@ function handleLostJob({ backup }: BackupObservation): BackupStep {
   };
 }
 
-/** What is left to do for a backup that has ended: a Job that still tries is stopped, an old one is cleared away. */
+/** Chooses the step for a finished backup: stops a Job that is still retrying, and deletes an expired one. */
 function cleanUpJob({ backup, upload, nowMs }: BackupObservation): BackupStep {
   const { phase, completedAt, conditions } = backup.status ?? {};
   if (upload.kind === "Missing" || upload.kind === "Terminating") return { kind: "None" };
-  // A claim cannot go while there is a pod that has had it.
+  // A claim cannot be deleted while a pod that used it still exists.
   if (backup.spec.fromVolume === true) return { kind: "DeleteJob" };
   if (upload.kind === "Running" || (upload.kind === "Failed" && !upload.isOver)) return { kind: "DeleteJob" };
   if ("isHeldBySidecar" in upload) return { kind: "DeleteJob" };

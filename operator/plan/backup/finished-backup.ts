@@ -2,7 +2,10 @@ import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { FinishedBackup } from "./retention.ts";
 
-/** Summarizes a finished EtcdBackup for the retention rules. Undefined if it is unfinished or already being deleted. */
+/**
+ * Summarizes a finished EtcdBackup for the retention rules. Returns undefined if it is unfinished or already being
+ * deleted.
+ */
 export function finishedBackup(backup: EtcdBackup, isInUse: boolean): FinishedBackup | undefined {
   const outcome = backupOutcome(backup);
   const { metadata, status } = backup;
@@ -13,7 +16,7 @@ export function finishedBackup(backup: EtcdBackup, isInUse: boolean): FinishedBa
   return { name: metadata.name, incarnation: backupIncarnation(backup), outcome, endedMs, isInUse };
 }
 
-/** How a backup ended; undefined while it has not. */
+/** Returns the final phase of a backup, or undefined if it has not finished. */
 export function backupOutcome({ status }: EtcdBackup): FinishedBackup["outcome"] | undefined {
   switch (status?.phase) {
     case "Completed":
@@ -27,7 +30,10 @@ export function backupOutcome({ status }: EtcdBackup): FinishedBackup["outcome"]
   }
 }
 
-/** A cluster's UID, and its cluster id: a restore into the same EtcdCluster begins another one, and other data. */
+/**
+ * Identifies the backup's incarnation by the EtcdCluster's UID and the cluster ID. An in-place restore keeps the UID,
+ * but changes the cluster ID and the data.
+ */
 function backupIncarnation({ status }: EtcdBackup): string {
   return `${status?.clusterUID ?? ""}/${status?.clusterID ?? ""}`;
 }

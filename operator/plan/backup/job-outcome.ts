@@ -1,6 +1,6 @@
 import type { JobResult } from "../../types/jobs/job-result.ts";
 
-/** What is the matter with a Job, as the reason and the message of a condition. */
+/** A problem with a Job, as the reason and message of a condition. */
 export interface JobProblem {
   readonly reason: string;
   readonly message: string;
@@ -9,7 +9,7 @@ export interface JobProblem {
 /**
  * The observed state of a backup or restore Job.
  * - `result` is undefined if the Job succeeded but its result can no longer be read.
- * - `isRetrying` means that the trouble is that of an earlier pod, and the newest pod has none.
+ * - `isRetrying` means that the problem occurred in an earlier pod, and the newest pod has none.
  * - `isOver` is false if Kubernetes would keep retrying a Job that cannot succeed.
  * - `isHeldBySidecar` means that the work has finished, but an injected sidecar keeps the pod and the Job running.
  */
@@ -24,7 +24,7 @@ export type JobOutcome =
       readonly isHeldBySidecar?: true;
     } & JobProblem);
 
-/** The reasons of trouble that only delays a pod's start. */
+/** The reasons of problems that only delay a pod's start. */
 export const START_DELAYS: ReadonlySet<string> = new Set([
   "Unschedulable",
   "FailedCreate",

@@ -4,12 +4,12 @@ import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { scheduleDecision, type ScheduleDecision } from "./backup-schedule.ts";
 import { nextExpiryMs, type FinishedBackup } from "./retention.ts";
 
-/** Timers do not reach far: a schedule that is due in a month is looked at meanwhile. */
+/** The longest delay between reconciles. Timers have a limited range, and a schedule may not be due for a month. */
 const MAX_REQUEUE_MS = 3_600_000;
-/** A time comes a moment before it has passed. */
+/** Added to each delay, so that the due time has passed when the timer fires. */
 const TIMER_MARGIN_MS = 5;
 
-/** The times of a schedule around now, or why there are none. */
+/** The due times and the next time of a schedule, or the reason why it is invalid. */
 export type ScheduleTimes =
   | { readonly kind: "Times"; readonly dueMs: readonly number[]; readonly nextMs: number }
   | { readonly kind: "Invalid"; readonly problem: string };
@@ -18,19 +18,21 @@ export type ScheduleTimes =
 export interface ObservedSchedule {
   readonly nowMs: number;
   readonly schedule: EtcdBackupSchedule;
-  /** Undefined while it is suspended: then no time counts. */
+  /** Undefined while the schedule is suspended, because nothing is due then. */
   readonly times: ScheduleTimes | undefined;
-  /** Whether its first backup is wanted at once. It waits for a cluster and a store that are still to be made. */
+  /**
+   * Whether the first backup is due immediately. That backup waits for its cluster and store if they do not exist yet.
+   */
   readonly isImmediate: boolean;
   readonly begunMs: readonly number[];
-  /** Backups that have not ended, oldest first. */
+  /** The names of the unfinished backups, oldest first. */
   readonly active: readonly string[];
   readonly ended: readonly FinishedBackup[];
   readonly backups: readonly EtcdBackup[];
   readonly obstacle: { readonly reason: string; readonly message: string } | undefined;
 }
 
-/** What to do about the times that have come. */
+/** Decides which of the schedule's due times gets a backup, and which are skipped. */
 export function decideSchedule({
   nowMs,
   schedule,
@@ -51,7 +53,7 @@ export function decideSchedule({
   });
 }
 
-/** How long until something is due for a schedule again. */
+/** Returns the delay until the schedule needs its next reconcile. */
 export function scheduleRequeueDelayMs({ nowMs, schedule, times, ended }: ObservedSchedule): number {
   const retention = retentionPolicy(schedule);
   const deadlines = [
@@ -62,7 +64,7 @@ export function scheduleRequeueDelayMs({ nowMs, schedule, times, ended }: Observ
   return Math.min(...deadlines) - nowMs + TIMER_MARGIN_MS;
 }
 
-/** The bounds of a schedule's retention; undefined: everything is kept. */
+/** Returns the limits of a schedule's retention policy, or undefined if all backups are kept. */
 export function retentionPolicy({ spec }: EtcdBackupSchedule): { keepLast?: number; maxAgeMs?: number } | undefined {
   if (!spec.retention) return undefined;
   const { keepLast, maxAge } = spec.retention;

@@ -7,10 +7,13 @@ import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";
 
 const TYPE = "Restorable";
-/** A rehearsal that did not pass is repeated after this time, whatever the schedule says. */
+/** A rehearsal that did not pass is repeated after at most this time, regardless of the schedule. */
 const RETRY_MS = 3_600_000;
 
-/** The failures that a real restore would meet too. Any other is about the Job, and leaves the question open. */
+/**
+ * The failures that would also affect a real restore. Any other failure concerns only the Job, so it is unknown whether
+ * the backup is restorable.
+ */
 const NOT_RESTORABLE: ReadonlySet<string> = new Set([
   "KeyNotFound",
   "Damaged",
@@ -51,7 +54,7 @@ export interface RehearsalReport {
   readonly condition: ConditionUpdate<typeof TYPE>;
 }
 
-/** A change of the spec repeats a rehearsal that did not pass. */
+/** Checks whether a rehearsal is due. After a change of the spec, a rehearsal that did not pass is due immediately. */
 export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
   const { metadata, status } = schedule;
   const { nextTime, jobUID } = status?.rehearsal ?? {};
@@ -60,7 +63,10 @@ export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
   return Date.parse(nextTime ?? "") <= nowMs;
 }
 
-/** The newest and the oldest backup take turns. One that did not pass is tried again, so that another cannot hide it. */
+/**
+ * Chooses the backup to rehearse, alternating between the newest and the oldest. A backup that did not pass is chosen
+ * again, so that the success of another cannot hide its failure.
+ */
 export function backupToRehearse({ schedule, ended, backups }: ObservedSchedule): EtcdBackup | undefined {
   const names = ended
     .filter(({ outcome }) => outcome !== "Failed")
@@ -76,7 +82,10 @@ function hasPassed({ status }: EtcdBackupSchedule): boolean {
   return findCondition(status?.conditions, TYPE)?.status === "True";
 }
 
-/** The report while no rehearsal has a new result. `trouble` is why none can run. `nextMs` is the next time by the schedule. */
+/**
+ * Builds the report while there is no new rehearsal result. `problem` explains why no rehearsal can run. `nextMs` is
+ * the next scheduled time.
+ */
 export function pendingReport(
   { metadata, status }: EtcdBackupSchedule,
   nextMs: number,
@@ -100,7 +109,7 @@ export function pendingReport(
   return { ...fields, condition: { type: TYPE, status: "Unknown", reason, message: truncateMessage(message) } };
 }
 
-/** The report about a rehearsal's Job. */
+/** Builds the report from the state of a rehearsal's Job. */
 export function jobReport(
   { schedule, nowMs }: ObservedSchedule,
   job: ObservedRehearsal,

@@ -1,14 +1,14 @@
-/** A backup of a schedule that has ended, one way or the other. */
+/** A schedule's backup that has succeeded or failed. */
 export interface FinishedBackup {
   readonly name: string;
   /**
-   * The life of a cluster that it is of. A cluster that was deleted and made again under its old name has another one; no
-   * number of its backups makes up for those from before.
+   * The cluster incarnation that the backup belongs to. A cluster that was re-created under the same name is a new
+   * incarnation, and its backups never replace those of an earlier one.
    */
   readonly incarnation: string;
   readonly outcome: "Verified" | "Completed" | "Failed";
   readonly endedMs: number;
-  /** Whether a restore reads it at the moment. */
+  /** Whether a restore is currently reading the backup. */
   readonly isInUse: boolean;
   /** Whether it is being rehearsed, or was the last to pass a rehearsal. */
   readonly isRehearsed?: boolean;
@@ -50,13 +50,15 @@ function expiredInIncarnation(
     .filter((backup) => backup !== protectedBackup && !backup.isInUse && backup.isRehearsed !== true);
 }
 
-/** A backup that stays although a user who counts the newest successful ones would not expect it. */
+/** A backup that is retained although it is not among the newest successful ones within the limits. */
 export interface RetainedBackup {
   readonly name: string;
   readonly reason: "Restoring" | "LastVerified" | "EarlierData" | "Failed" | "Rehearsed";
 }
 
-/** The backups that `beyondRetention` spares in addition to the successful ones within the bounds, newest first. */
+/**
+ * Returns the backups that `expiredBackups` keeps in addition to the successful ones within the limits, newest first.
+ */
 export function retainedExceptions(
   backups: readonly FinishedBackup[],
   retention: Retention,
@@ -78,7 +80,7 @@ export function retainedExceptions(
     .map((backup) => ({ name: backup.name, reason: reasonFor(backup) }));
 }
 
-/** When the next backup grows too old, from now on; undefined if none ever does. */
+/** Returns the next future time at which a backup exceeds the maximum age, or undefined if there is none. */
 export function nextExpiryMs(
   backups: readonly FinishedBackup[],
   { maxAgeMs }: Retention,
@@ -97,7 +99,7 @@ function isSuccessful({ outcome }: FinishedBackup): boolean {
   return outcome !== "Failed";
 }
 
-/** Names break ties, so that every operator decides the same. */
+/** Sorts backups, newest first. Names break ties, so that every operator process reaches the same decision. */
 function newestFirst(backups: readonly FinishedBackup[]): readonly FinishedBackup[] {
   return backups.toSorted((a, b) => b.endedMs - a.endedMs || (a.name < b.name ? 1 : -1));
 }

@@ -13,7 +13,7 @@ import { retainedExceptions } from "./retention.ts";
 
 type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 
-/** As many as the list in the status takes. */
+/** The maximum length of `status.active`. */
 const ACTIVE_MAX = 16;
 
 /** Computes the complete status of an EtcdBackupSchedule. Call it after the decision has been executed. */
@@ -76,7 +76,7 @@ function readiness({ times, obstacle, backups }: ObservedSchedule, ended: Observ
   if (times.kind === "Invalid") return notReady("InvalidSchedule", times.problem);
   const next = `the next backup is due at ${timestamp(times.nextMs)}`;
   if (obstacle) return notReady(obstacle.reason, `${obstacle.message}: no backup can start; ${next}`);
-  // Such a backup waits for ever, and no EtcdCluster reports it.
+  // A backup with one of these reasons waits indefinitely, and no EtcdCluster reports it.
   const waiting = backups
     .flatMap(({ status }) => findCondition(status?.conditions, "Complete") ?? [])
     .find(({ reason }) => reason === "SecretNotFound" || reason === "SecretNotAllowed");
@@ -92,7 +92,7 @@ function notReady(reason: string, message: string): Ready {
   return { status: "False", reason, message };
 }
 
-/** The latest of moments, as text; what was known before counts, too. */
+/** Returns the latest of the given times and the previous timestamp. */
 function latestTimestamp(previous: string | undefined, times: readonly number[]): string | undefined {
   const all = previous === undefined ? times : [Date.parse(previous), ...times];
   return all.length === 0 ? undefined : timestamp(Math.max(...all));

@@ -1,6 +1,6 @@
 import { timestamp } from "../../types/condition.ts";
 
-/** A status takes messages of 4096 characters; logs and answers of the API server may be longer. */
+/** A status message is limited to 4096 characters. Logs and API server responses may be longer. */
 const MESSAGE_MAX = 2000;
 
 /** Truncates a message so that it fits into a status field or a condition. */
@@ -8,7 +8,7 @@ export function truncateMessage(message: string): string {
   return message.length <= MESSAGE_MAX ? message : `${message.slice(0, MESSAGE_MAX)} …`;
 }
 
-/** A message with the moment since which it is true: that of the message before, as long as it says the same. */
+/** Appends "(since <timestamp>)" to a message. If the previous message has the same text, its timestamp is kept. */
 export function waitingSince(previous: string | undefined, message: string, nowMs: number): string {
   const prefix = `${truncateMessage(message)} (since `;
   return previous?.startsWith(prefix) ? previous : `${prefix}${timestamp(nowMs)})`;

@@ -5,7 +5,7 @@ import type { BackupSource } from "./backup-source.ts";
 export interface MemberVolume {
   /** The name of its member's pod. */
   readonly member: string;
-  /** Undefined unless the cluster has such a claim, and nobody has deleted it. */
+  /** The claim's name. Undefined if the cluster has no such claim, or if it is being deleted. */
   readonly claim: string | undefined;
   readonly hasPod: boolean;
 }

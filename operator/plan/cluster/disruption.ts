@@ -24,7 +24,7 @@ export function readyPodsToKeep(
   const isJoining = members.some(({ isLearner, ordinal, id }) => {
     const process = pods.find((pod) => pod.ordinal === ordinal)?.process;
     const isUp = process?.kind === "Running" && process.memberId === id && process.healthy;
-    // A successor takes over a vote that is there already.
+    // A learner that replaces a voter takes over an existing vote, so it does not add one.
     return isLearner && isUp && !hasVoter(ordinal);
   });
   const readyNonVoters = pods.filter(({ ready, ordinal }) => ready && !hasVoter(ordinal));
@@ -34,7 +34,7 @@ export function readyPodsToKeep(
   return isRenewing ? Math.max(minAvailable, votersToKeep(Math.min(desired, size + 1))) : minAvailable;
 }
 
-/** Of so many voters. */
+/** Returns how many of `size` voters must stay available. */
 export function votersToKeep(size: number): number {
   return size <= 2 ? Math.max(0, size - 1) : majority(size);
 }

@@ -5,17 +5,19 @@ import type { Observation } from "./observation.ts";
 import { survivesRestart } from "./lifecycle/restart-outdated.ts";
 import { blockRestart } from "./lifecycle/template-fit.ts";
 
-/** What the operator cannot do, and what a person can. */
+/** Explains what the operator cannot do without a login, and how the user can fix it. */
 const LOGIN_REQUIRED_MESSAGE =
   "authentication is enabled and the operator cannot log in, so it cannot add, remove, replace or restart members or take backups: set spec.tls.mode to Optional so that it can log in with a certificate, or run etcdctl --user root auth disable";
 
-/** The pods that serve, as far as anybody can see who has not logged in. */
+/** Returns the names of the pods that require a login and appear healthy to an unauthenticated client. */
 export function healthyPodsRequiringLogin({ pods }: Observation): readonly string[] {
   return pods.flatMap(({ name, process }) => (process.kind === "LoginRequired" && process.healthy ? [name] : []));
 }
 
 /**
- * Members that take certificates tell the operator all that it needs: they are restarted one by one without a login, as long as all serve. So a snapshot that was taken with authentication on can be restored into members without TLS.
+ * Restarts outdated pods with TLS, so that the operator can log in with its certificate. The pods restart one at a
+ * time, without a login, and only while all of them are serving. This allows a snapshot that was taken with
+ * authentication enabled to be restored into members without TLS.
  */
 export function restartForLogin(observation: Observation): Decision | undefined {
   const { cluster, statefulSet, pods } = observation;

@@ -5,7 +5,9 @@ import type { Operation } from "./operation.ts";
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { None, Step, Wait } from "./step.ts";
 
-/** How soon to reconcile again, by what the operator waits for. Some changes cause no watch event. */
+/**
+ * The delay until the next reconcile, depending on what the operator is waiting for. Some changes cause no watch event.
+ */
 export const RETRY_MS = {
   /** A member process that is starting, catching up or electing a leader. */
   process: 1000,

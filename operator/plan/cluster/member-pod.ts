@@ -12,18 +12,18 @@ export function podAt({ pods }: Observation, ordinal: number | undefined): Pod |
   return pods.find((pod) => pod.ordinal === ordinal);
 }
 
-/** The ordinals for which the StatefulSet should have a pod and has none. */
+/** Returns the ordinals for which the StatefulSet should have a pod but has none. */
 export function ordinalsWithoutPod(observation: Observation): readonly number[] {
   const ordinals = Array.from({ length: observation.statefulSet?.replicas ?? 0 }, (_, ordinal) => ordinal);
   return ordinals.filter((ordinal) => !podAt(observation, ordinal));
 }
 
-/** The claim of an ordinal, if there is one. */
+/** Finds the claim with this ordinal. */
 export function claimAt({ claims }: Observation, ordinal: number | undefined): Claim | undefined {
   return claims.find((claim) => claim.ordinal === ordinal);
 }
 
-/** What to call a member in a message. */
+/** Returns the name to use for a member in messages. */
 export function memberName(observation: Observation, member: Member): string {
   return member.ordinal === undefined ? `member ${member.id}` : podName(observation.cluster.name, member.ordinal);
 }
@@ -38,7 +38,7 @@ export function unhealthyMemberMessage(observation: Observation, member: Member)
   return member.ordinal === undefined ? sourceMemberProblem(member) : unhealthyPodMessage(observation, member.ordinal);
 }
 
-/** Whether the member runs, in its pod and as itself, and does its part. */
+/** Checks whether the member's pod is running this member, and whether the member reports that it is healthy. */
 export function isHealthy(observation: Observation, member: Member): boolean {
   if (member.source) return member.source.kind === "Running" && member.source.healthy;
   const pod = podAt(observation, member.ordinal);
@@ -47,21 +47,21 @@ export function isHealthy(observation: Observation, member: Member): boolean {
 }
 
 /**
- * Whether the pod waits on a volume without a member's data. Only that proves that a disk is lost: a pod that does not
- * answer proves nothing.
+ * Checks whether the pod is waiting on a volume without member data. Only this proves that a disk is lost. A pod that
+ * does not respond proves nothing.
  */
 export function hasFreshVolume({ process }: Pod): boolean {
   return process.kind === "Waiting" && ["Empty", "Granted", "Lost"].includes(process.volume);
 }
 
-/** The member whose data are in the pod's volume, as far as its process says. */
+/** Returns the ID of the member whose data is on the pod's volume, as reported by the pod's process. */
 export function volumeMemberId({ process }: Pod): HexId | undefined {
   if (process.kind === "Unreachable") return undefined;
   if (process.kind === "Waiting" && process.volume !== "Owned") return undefined;
   return process.memberId;
 }
 
-/** The member that leads, if one is known; of two that think so, the one in the later term is right. */
+/** Returns the leader, if one is known. If two members report that they lead, the one with the later term wins. */
 export function currentLeader({ members = [], pods }: Observation): Member | undefined {
   const podLeaders = pods.flatMap(({ process }) => (process.kind === "Running" && process.isLeader ? [process] : []));
   const sourceLeaders = members.flatMap(({ id, source }) =>
@@ -71,7 +71,7 @@ export function currentLeader({ members = [], pods }: Observation): Member | und
   return members.find((member) => member.id === latest?.memberId);
 }
 
-/** What is the matter with a pod that does not do its part, for messages. */
+/** Describes what is wrong with an unhealthy pod, for use in messages. */
 export function unhealthyPodMessage(observation: Observation, ordinal: number): string {
   const name = podName(observation.cluster.name, ordinal);
   const pod = podAt(observation, ordinal);
@@ -81,11 +81,11 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
   // A claim can also be pending because its pod has no node, and only the scheduler knows why.
   if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}`;
-  // While the kubelet still calls the pod ready, its time is not that of the trouble.
+  // While the kubelet still reports the pod as ready, `sinceMs` is not the time at which the problem began.
   const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   switch (process.kind) {
     case "Unreachable":
-      // Of a container that does not run its kubelet knows more.
+      // If the container is not running, the kubelet's explanation is the more useful one.
       return `${name} does not respond${pod.ready ? "" : `, not ready${when}`}${parenthesize(problem ?? process.message)}`;
     case "Waiting":
       return `${name} ${VOLUME_MESSAGES[process.volume]}${parenthesize(process.message)}`;

@@ -10,5 +10,8 @@ export type ObjectKind =
   /** The label by which the client Service selects a pod. */
   | "Pod"
   | "PersistentVolumeClaim"
-  /** The annotations of a claim. They are apart from its size, so that a refused expansion does not block them. */
+  /**
+   * The annotations of a claim. They are applied separately from its size, so that a refused expansion does not block
+   * them.
+   */
   | "ClaimRecord";

@@ -20,11 +20,11 @@ export function addFinalizer({ cluster, recorded }: Observation): Decision | und
 }
 
 /**
- * Brings the cluster's Kubernetes objects to their desired state, one per step, before `course` (the decision about
- * pods and members) is executed. An object that the API server refuses blocks only the steps that depend on it.
+ * Brings the cluster's Kubernetes objects to their desired state, one per step, before `decision` (which concerns pods
+ * and members) is executed. An object that the API server refuses blocks only the steps that depend on it.
  *
- * The status keeps the reason and message of `course`, except that it never reports the desired state as reached while
- * an object differs.
+ * The status keeps the reason and message of `decision`, except that it never reports the desired state as reached
+ * while an object differs.
  */
 export function applyObjectsFirst(observation: Observation, decision: Decision): Decision {
   const { recorded } = observation;
@@ -60,7 +60,7 @@ function stepFor({ kind, name }: ClusterObject): ApplyObject {
 /** The kinds that pods do not depend on, so pods may start even if these are refused. */
 const NOT_NEEDED_BY_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "ConfigMap"]);
 
-/** How many pods a StatefulSet that is created now may have, given the objects that are still missing. */
+/** Returns how many pods a newly created StatefulSet may have, given the objects that are still missing. */
 export function maxCreatablePods({ objects }: Observation): number {
   const missing = objects.filter(({ kind, state }) => !NOT_NEEDED_BY_PODS.has(kind) && state === "Missing");
   return Math.min(...missing.map(({ podsWithout = 0 }) => podsWithout));

@@ -37,9 +37,9 @@ export interface Observation {
   readonly refusals: readonly Refusal[];
   /** Set if the pod template has to change only because the operator was upgraded. */
   readonly upgrade?: Upgrade;
-  /** Set while a cluster that bootstraps from a backup has no cluster id. */
+  /** Set while a cluster that bootstraps from a backup has no cluster ID. */
   readonly seedRestore?: SeedRestore;
-  /** Set while a restore in place is requested or in progress. */
+  /** Set while an in-place restore is requested or in progress. */
   readonly replacement?: Replacement;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
@@ -68,7 +68,7 @@ export interface SurvivorBackup {
   readonly message: string;
 }
 
-/** A restore in place, which replaces the data of this cluster and keeps its name. */
+/** An in-place restore, which replaces the data of this cluster and keeps its name. */
 export interface Replacement {
   /** Whether an EtcdRestore is waiting for the cluster to begin the restore. */
   readonly isRequested: boolean;
@@ -146,7 +146,10 @@ export interface Authentication {
   readonly desired?: boolean;
   /** Undefined if no member could be queried. */
   readonly isOn?: boolean;
-  /** Whether members keep TLS against the spec, because authentication needs it and the spec does not disable that. */
+  /**
+   * Whether the members keep TLS although the spec disables it, because authentication needs TLS and the spec does not
+   * disable authentication.
+   */
   readonly keepsTls: boolean;
   /** Whether authentication is requested while TLS is not required. Only a person knows if all clients can use TLS. */
   readonly lacksTls?: boolean;
@@ -205,7 +208,7 @@ export interface ClusterObject {
 
 /** The facts that the operator records in the status before it acts, so that they survive its restart. */
 export interface RecordedState {
-  /** `status.clusterID`. Once it is set, only a restore in place changes it. */
+  /** `status.clusterID`. Once it is set, only an in-place restore changes it. */
   readonly clusterId?: HexId;
   /** `status.seed`. */
   readonly seed?: Seed;
@@ -217,7 +220,7 @@ export interface RecordedState {
   readonly voters?: number;
   /** `status.learners`. */
   readonly learners?: number;
-  /** Since when the Ready condition has been False. */
+  /** The time at which the Ready condition became False. */
   readonly unreadySinceMs?: number;
   /** `status.autoGrowSize`. */
   readonly autoGrowSize?: string;
@@ -240,11 +243,11 @@ export interface StatefulSet extends MemberLimits {
    * Whether the StatefulSet controller has seen the current template. Until then, a pod's `upToDate` is meaningless.
    */
   readonly templateObserved: boolean;
-  /** Whether the template is for data other than the cluster's, because a restore in place began or was abandoned. */
+  /** Whether the template is for data other than the cluster's, because an in-place restore began or was abandoned. */
   readonly isFormer?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
-  /** The limits in the pod template that the spec asks for, if that is another one. */
+  /** The limits in the desired pod template, if it differs from the current one. */
   readonly desiredLimits?: MemberLimits;
   /** Whether it is being deleted without its pods. */
   readonly isOrphaning?: boolean;
@@ -274,7 +277,7 @@ export interface Pod {
   readonly upToDate: boolean;
   /** When the Ready condition last changed, or else when the pod was created. For a terminating pod, its deletion. */
   readonly sinceMs: number;
-  /** Since when the pod has not responded to this operator although its container is running. */
+  /** The time since which the pod has not responded to this operator although its container is running. */
   readonly silentSinceMs?: number;
   /** When this operator last saw the starting member or learner make progress in catching up. */
   readonly progressedMs?: number;
@@ -288,7 +291,7 @@ export interface Pod {
   readonly isUnscheduled?: boolean;
   /** Whether its container has exited with an error before. */
   readonly hasCrashed?: boolean;
-  /** Whether the pod was created for data that a restore in place has since replaced. */
+  /** Whether the pod was created for data that an in-place restore has since replaced. */
   readonly isFormer?: boolean;
   /** Whether no StatefulSet owns the pod, or its owner is about to release it. */
   readonly isOrphan?: boolean;
@@ -311,7 +314,7 @@ export interface Waiting {
   readonly volume: Volume;
   /** The member that owns the volume's data or was granted the volume, if the process knows it. */
   readonly memberId?: HexId;
-  /** For a Foreign volume that could be adopted: the EtcdCluster that owned it, and its member's cluster id. */
+  /** For a Foreign volume that could be adopted: the EtcdCluster that owned it, and its member's cluster ID. */
   readonly former?: { readonly clusterUid: string; readonly clusterId: HexId };
   readonly message?: string;
 }
@@ -366,7 +369,7 @@ export interface Claim {
   readonly expansion?: Expansion;
   /** Why the API server would refuse the claim that replaces this one. Checked only while its renewal may be next. */
   readonly replacementRefusal?: string;
-  /** Why the volume has to be replaced, in words. */
+  /** A message that explains why the volume has to be replaced. */
   readonly renewalCause?: string;
   /** Whether the claim was made for an earlier `spec.storage`, so that no new member should start on it. */
   readonly isSuperseded?: boolean;
@@ -383,7 +386,10 @@ export interface Member {
   /** Only for a member that is not a pod of this StatefulSet. */
   readonly peerUrls?: readonly string[];
   readonly clientUrls?: readonly string[];
-  /** During a takeover: whether such a member's peer URLs are plain and in this namespace, and its state. */
+  /**
+   * Set during a takeover: whether all peer URLs of such a member are plaintext URLs in this namespace. `source` holds
+   * the member's state.
+   */
   readonly isNeighbor?: boolean;
   readonly source?: SourceMember;
 }

@@ -12,17 +12,19 @@ export interface Operation {
     "Bootstrap" | "ScaleUp" | "ScaleDown" | "Replace" | "Renew" | "Rollout" | "Hibernate" | "Resume" | "Delete";
   /** The kind of the last step that was taken for it. */
   readonly phase: Step["kind"];
-  /** Name of the pod; the cluster's where it is about all of them. */
+  /** The name of the pod, or of the cluster if the operation concerns all pods. */
   readonly target: string;
-  /** The member that joins or leaves, as soon as it has an id. */
+  /** The member that joins or leaves, once it has an ID. */
   readonly memberId?: HexId;
   /**
-   * The pod that was given leave to join as `memberId`. If another pod comes up empty after that, the member may have
-   * run and lost its disk, and its id must not be used again. Of a rollout: the pod that was deleted, whose successor is
-   * the rollout's doing.
+   * The pod that was permitted to join as `memberId`. If a different pod later starts with an empty volume, the member
+   * may have run and lost its disk, so its ID must not be reused.
+   *
+   * In a rollout, this is the deleted pod, which lets the operator recognize the replacement pod that the rollout
+   * caused.
    */
   readonly podUid?: string;
   readonly startedMs: number;
-  /** From 1; one more each time that a learner is given up and a new one begins. */
+  /** Starts at 1, and increases each time that a learner is removed and a new one is added. */
   readonly attempt: number;
 }

@@ -4,14 +4,14 @@ import type { Observation } from "./observation.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Step } from "./step.ts";
 
-/** Refusals whose words are told at once; of the others only how many there are. */
+/** The number of refusal messages that are reported in full. The rest are only counted. */
 const MAX_REPORTED_REFUSALS = 3;
 /** From the error of Kubernetes' admission plugin PersistentVolumeClaimResize. */
 const NO_EXPANSION = "must support resize";
 
 /**
- * The key under which a step backs off after the API server refuses it. The rules in this file use it to hold that step
- * back until its retry time. The key names what the step writes, so one refusal does not block other steps.
+ * Returns the key under which a step backs off after the API server refuses it. The rules in this file use it to hold
+ * that step back until its retry time. The key names what the step writes, so one refusal does not block other steps.
  */
 export function refusalKey(step: Step): string {
   if (step.kind === "ApplyObject") return `${step.kind} ${step.object} ${step.name}`;
@@ -19,26 +19,29 @@ export function refusalKey(step: Step): string {
   return step.kind === "DeleteClaim" ? `${step.kind} ${String(step.ordinal)}` : step.kind;
 }
 
-/** Whether the step was refused and its time has not come again. */
+/** Checks whether the step was refused and its retry time has not been reached. */
 export function isBackingOff({ refusals, nowMs }: Observation, step: Step): boolean {
   const key = refusalKey(step);
   return refusals.some((refusal) => refusal.key === key && refusal.retryAtMs > nowMs);
 }
 
-/** The decision, unless its step is held back: then whatever does not depend on it may go on. */
+/**
+ * Returns the decision, or undefined if its step is backing off, so that rules that do not depend on the step can run.
+ */
 export function unlessBackingOff(observation: Observation, decision: Decision | undefined): Decision | undefined {
   return decision && isBackingOff(observation, decision.step) ? undefined : decision;
 }
 
-/** The decision, or to wait until its step may be tried again. What is in flight stays in flight. */
+/** Returns the decision, or a decision to wait if its step is backing off. The wait keeps the operation in progress. */
 export function waitIfBackingOff(observation: Observation, decision: Decision): Decision {
   if (!isBackingOff(observation, decision.step)) return decision;
   return wait("ObjectRefused", decision.message, RETRY_MS.pod, observation.recorded.operation);
 }
 
 /**
- * Refusals that keep the cluster from being what its spec says. An application may have had a ConfigMap of our name long before
- * there was ours: that is an event, and nothing is wrong with the cluster.
+ * Returns the refusals that prevent the cluster from matching its spec. A foreign ConfigMap does not count, because an
+ * application may have owned one with that name long before the operator needed it. It only causes an event, and the
+ * cluster is unaffected.
  */
 export function seriousRefusals({ refusals, cluster }: Observation): readonly Refusal[] {
   const foreignConfig = refusalKey({ kind: "ApplyObject", object: "ConfigMap", name: "" });
@@ -54,7 +57,7 @@ export function isExpansionUnsupported({ refusals, cluster }: Observation, claim
   return isRefused && cluster.renewsVolumes === true;
 }
 
-/** All that is refused, in words. */
+/** Joins the refusals into one message. */
 export function refusalText({ refusals }: Pick<Observation, "refusals">): string {
   const messages = [...new Set(refusals.map(({ message }) => message))].toSorted();
   const others = messages.length - MAX_REPORTED_REFUSALS;

@@ -2,10 +2,10 @@
 export interface Refusal {
   /** The step, as `refusalKey` names it. */
   readonly key: string;
-  /** Foreign: there is an object of that name already, and it is somebody else's. */
+  /** ForeignObject means that an object with that name already exists and has a different owner. */
   readonly reason: "ObjectRefused" | "ForeignObject";
-  /** Which object, what the server says about it, and what to do. The same as long as the server says the same. */
+  /** Names the object, the API server's error and the remedy. It changes only when the error does. */
   readonly message: string;
-  /** Before this moment the step is not tried again. */
+  /** The earliest time at which the step is retried. */
   readonly retryAtMs: number;
 }

@@ -2,10 +2,11 @@ import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
 
 /**
- * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it.
+ * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it. Its `kind` is public: it
+ * appears in `status.operation.phase` and as the action of events.
  *
  * Every step is safe to repeat, even after a crash at any point or from an observation that is one step old. It names
- * its target (a member id, a UID), so a second execution does nothing or fails harmlessly. A failed step is not retried
+ * its target (a member ID, a UID), so a second execution does nothing or fails harmlessly. A failed step is not retried
  * directly: the next reconcile observes and decides again.
  */
 export type Step =
@@ -91,8 +92,8 @@ export interface BackUpSurvivor {
 }
 
 /**
- * Record in the status that a restore in place has begun: a new incarnation (`status.life`), and everything needed to
- * roll back. From then on the cluster has no id, and its pods may be stopped.
+ * Record in the status that an in-place restore has begun: a new incarnation (`status.life`), and everything needed to
+ * roll back. From then on the cluster has no ID, and its pods may be stopped.
  */
 export interface BeginReplacement {
   readonly kind: "BeginReplacement";
@@ -102,12 +103,14 @@ export interface BeginReplacement {
   readonly volumes?: readonly number[];
 }
 
-/** Roll back a restore in place by recording the former incarnation and cluster id again. The volumes are unchanged. */
+/**
+ * Roll back an in-place restore by recording the former incarnation and cluster ID again. The volumes are unchanged.
+ */
 export interface AbandonReplacement {
   readonly kind: "AbandonReplacement";
 }
 
-/** Record in the status that the restore in place has finished. */
+/** Record in the status that the in-place restore has finished. */
 export interface EndReplacement {
   readonly kind: "EndReplacement";
 }
@@ -142,7 +145,7 @@ export interface GrantAdopt {
   readonly pod: string;
   readonly podUid: string;
   readonly memberId: HexId;
-  /** The id of the cluster that the member belongs to. */
+  /** The ID of the cluster that the member belongs to. */
   readonly clusterId: HexId;
   /** The UID of the EtcdCluster that has owned the volume until now. */
   readonly formerUid: string;

@@ -11,7 +11,7 @@ export type FetchOutcome =
   | { readonly kind: "Restored"; readonly revision: number | undefined }
   | ({ readonly kind: "Failed" } & JobProblem);
 
-/** What a claim says of its volume, once that is filled. */
+/** The record on a claim that its volume has been restored. */
 export interface RestoredVolume {
   readonly revision: number | undefined;
 }

@@ -5,7 +5,10 @@ import { truncateMessage } from "../backup/status-message.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 
-/** So long a seed that is in trouble (no store, no node, no image) is waited for. A running attempt may finish. */
+/**
+ * How long to wait for a seed that has a problem, such as a missing store, node or image. A running attempt is allowed
+ * to finish.
+ */
 const RETRY_LIMIT_MS = 3_600_000;
 
 /** Tracks an EtcdRestore after its cluster has begun restoring, and decides whether it waits, completes or fails. */
@@ -29,10 +32,13 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
   return { ...waiting, reason: "NoSpace", message: `${metadata.name}: ${joined}, and ${alarm}: ${available.message}` };
 }
 
-/** A claim that was replaced after the cluster had begun no longer says what it was filled with. */
+/**
+ * Returns the snapshot's revision as a fallback, because a claim that was replaced after the bootstrap has no record of
+ * the restore.
+ */
 function knownRevision({ restore, cluster, fetch }: RestoreObservation): number | undefined {
   const isBootstrapped = cluster?.status?.clusterID !== undefined || fetch.kind === "Restored";
-  // In place, revisions go on above those of the former data.
+  // After an in-place restore, revisions continue above those of the former data.
   return isBootstrapped && !restore.spec.inPlace ? restore.status?.snapshot?.revision : undefined;
 }
 
@@ -85,7 +91,10 @@ function fetching(
   return { kind: "Wait", phase: "Fetching", reason: "Fetching", message, ...progress };
 }
 
-/** What was made stays, for whoever wants to see why; only a person deletes it. Where there were data before, they count again. */
+/**
+ * Fails the restore. The objects that it created are kept for diagnosis until a user deletes them. A cluster that still
+ * has its previous data resumes with it.
+ */
 function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: JobProblem): RestoreStep {
   const canRollBack = status?.restoring?.formerClusterID !== undefined && !status.seed;
   const advice = canRollBack
@@ -102,7 +111,10 @@ function isComplete({ metadata, spec, status }: EtcdCluster): boolean {
   return isObserved && hasAllMembers && isTrue(status.conditions, "Available");
 }
 
-/** A cluster that is not Ready has the cause in that condition, even if the operator has no step left to take. */
+/**
+ * Returns the cluster's progress message in parentheses. If the cluster is not Ready, that condition has the cause,
+ * even if the operator has no step left to take.
+ */
 function progressSuffix({ status }: EtcdCluster): string {
   const ready = findCondition(status?.conditions, "Ready");
   const condition = ready?.status === "False" ? ready : findCondition(status?.conditions, "Progressing");

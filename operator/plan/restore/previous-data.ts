@@ -2,7 +2,10 @@ import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import type { RestoreObservation } from "./restore-progress.ts";
 
-/** After an in-place restore: how much of the replaced data the archive has. Undefined without an archive. */
+/**
+ * Describes how much of the data that an in-place restore replaced is in the archive. Returns undefined if there is no
+ * archive.
+ */
 export function previousDataText(
   { restore, cluster, archives }: RestoreObservation,
   restoredRevision = 0,
@@ -16,12 +19,18 @@ export function previousDataText(
   return `The archive has the previous data up to revision ${String(archived)}${missing}`;
 }
 
-/** The status describes the previous cluster until the new one's archiver has reported. */
+/**
+ * Returns the last archived revision of the previous cluster. The status describes that cluster until the new cluster's
+ * archiver has reported.
+ */
 function previousEndRevision(archive: ArchiveStatus, clusterId: string | undefined): number | undefined {
   return archive.clusterID === clusterId ? archive.previous?.revision : archive.revision;
 }
 
-/** The restored revision is a fixed distance above that of the previous data or the snapshot, whichever is higher. */
+/**
+ * Returns the last revision of the previous data, or 0 if it is unknown. The restored revision is a fixed distance
+ * above that of the previous data or the snapshot, whichever is higher.
+ */
 function reachedRevision(restoredRevision: number, snapshotRevision = Infinity): number {
   const highest = restoredRevision - REVISION_BUMP;
   return highest > snapshotRevision ? highest : 0;

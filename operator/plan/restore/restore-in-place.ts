@@ -22,7 +22,7 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   const isTerminating = cluster?.metadata.deletionTimestamp !== undefined;
   const hasBegun =
     cluster !== undefined && incarnationOf(cluster) === incarnationAfterRestore(cluster.metadata.uid, metadata.uid);
-  // First, because a namespace restore may create this object before the EtcdCluster.
+  // Check this first, because a namespace restore may create this object before the EtcdCluster.
   if (!hasBegun && observation.recorded.includes(metadata.name)) return { kind: "Skip" };
   if (!cluster || isTerminating || (recordedUid ?? cluster.metadata.uid) !== cluster.metadata.uid)
     return failForMissingCluster(name, recordedUid);
@@ -48,7 +48,10 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   };
 }
 
-/** A restore that completed without its record would run again if it were created anew. */
+/**
+ * Delays completion until the restore is recorded on the claims. Without that record, a re-created EtcdRestore would
+ * run again.
+ */
 function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep): RestoreStep {
   if (step.kind !== "Complete") return step;
   if (observation.recorded.includes(observation.restore.metadata.name)) {
@@ -85,7 +88,10 @@ function verifySnapshot(
   }
 }
 
-/** The restore Job would find this out too, but only after every member has stopped. */
+/**
+ * Fails the restore if the first member's volume has too little free space. The restore Job would detect this too, but
+ * only after every member has stopped.
+ */
 function checkFreeSpace(cluster: EtcdCluster | undefined, snapshotBytes: number): RestoreStep | undefined {
   const name = cluster?.metadata.name ?? "";
   const { volumeFreeBytes = Infinity } =
@@ -114,7 +120,7 @@ function failForMissingCluster(name: string, clusterUid: string | undefined): Re
   return { kind: "Fail", reason: "ClusterNotFound", message };
 }
 
-/** What keeps the cluster from beginning with it. */
+/** Describes what prevents the cluster from beginning the restore, if anything. */
 function restoreObstacle({ spec, status }: EtcdCluster): string | undefined {
   if (spec.paused) return "the cluster is paused; set spec.paused to false";
   if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";

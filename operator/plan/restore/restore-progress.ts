@@ -10,16 +10,16 @@ export interface RestoreObservation {
   readonly nowMs: number;
   readonly restore: EtcdRestore;
   readonly source: ResolvedSource;
-  /** The EtcdCluster of the name that the restore is to make, or to give other data. */
+  /** The existing EtcdCluster with the name that the restore creates or restores into. */
   readonly cluster: EtcdCluster | undefined;
-  /** Claims that an earlier cluster of that name has left. */
+  /** The claims that an earlier cluster with that name left behind. */
   readonly retainedClaims: readonly string[];
-  /** Names of the in-place restores that have completed on the claims of that name. */
+  /** The names of the in-place restores that the cluster's claims record as completed. */
   readonly recorded: readonly string[];
-  /** The Job that reads the snapshot before a cluster is stopped for it. */
+  /** The Job that verifies the snapshot before the cluster is stopped. */
   readonly check: JobOutcome;
   readonly fetch: FetchOutcome;
-  /** What the cluster's schedules report of their archives. */
+  /** The archive status of each of the cluster's schedules. */
   readonly archives: readonly ArchiveStatus[];
 }
 
@@ -32,17 +32,20 @@ export interface RestoreProgress extends JobProblem {
   readonly restoredRevision?: number;
 }
 
-/** What comes next for a restore. Every one may be repeated, also after a crash at any line. */
+/** The next action for an EtcdRestore. Every step is safe to repeat, even after a crash at any point. */
 export type RestoreStep =
   | { readonly kind: "None" }
-  /** It is seen for the first time. */
+  /** Write the first status of a new restore. */
   | { readonly kind: "Start" }
   | ({ readonly kind: "Wait" } & RestoreProgress)
-  /** Write down which snapshot it is: the backup may be gone later. */
+  /** Record the snapshot in the status, because its EtcdBackup may be deleted later. */
   | { readonly kind: "RecordTarget"; readonly snapshot: RestoreSnapshot; readonly found?: string }
-  /** Make the Job that looks for a cluster's newest backup; or delete it, so that another one is made. */
+  /**
+   * `Search` creates the Job that finds a cluster's newest backup. `SearchAgain` deletes it, so that a new one is
+   * created.
+   */
   | { readonly kind: "Search" | "SearchAgain" }
-  /** Make the Job that reads the snapshot to its end. */
+  /** Create the Job that verifies the snapshot by reading all of it. */
   | { readonly kind: "Check"; readonly snapshot: RestoreSnapshot }
   | { readonly kind: "CreateCluster"; readonly snapshot: RestoreSnapshot }
   | {
@@ -51,11 +54,11 @@ export type RestoreStep =
       readonly restoredRevision?: number;
       readonly note?: string;
     }
-  /** A restore of this name has completed on the data before. */
+  /** Do nothing, because a restore with this name has already completed on this data. */
   | { readonly kind: "Skip" }
   | ({ readonly kind: "Fail" } & JobProblem);
 
-/** What it takes to know the snapshot of a restore. */
+/** Returns the next step toward resolving the restore's snapshot. */
 export function sourceStep({ source }: RestoreObservation): RestoreStep {
   switch (source.kind) {
     case "Wait":

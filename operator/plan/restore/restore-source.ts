@@ -4,27 +4,27 @@ import type { FoundBackup } from "../../types/jobs/job-result.ts";
 import { finalBackupName } from "../../types/names.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 
-/** A restore that names something which is made in the same breath has so long to see it. */
+/** How long a restore waits for an object that it refers to, which may have been created at the same time. */
 const MISSING_LIMIT_MS = 30_000;
 
-/** The snapshot that a restore begins with. */
+/** The snapshot that a restore reads. */
 export type RestoreSnapshot = NonNullable<EtcdRestoreStatus["snapshot"]>;
 
-/** What the source of a restore turns out to be. */
+/** The result of resolving a restore's `spec.source`. */
 export type ResolvedSource =
-  /** `found`: what to tell people who have not named the backup themselves. */
+  /** `found` describes the backup to users who did not name it themselves. */
   | { readonly kind: "Resolved"; readonly snapshot: RestoreSnapshot; readonly found?: string }
-  /** A Job has to look into the store, or once more, because nobody knows what the last one has found. */
+  /** A Job has to search the store. `SearchAgain` means that the last Job's result can no longer be read. */
   | { readonly kind: "Search" | "SearchAgain" }
   | { readonly kind: "Wait" | "Fail"; readonly reason: string; readonly message: string };
 
-/** What is there of what a restore names. */
+/** The observed state of the objects that a restore refers to. */
 export interface RestoreSourceObjects {
   readonly nowMs: number;
   readonly backup: EtcdBackup | undefined;
-  /** Whether there is a store of that name. */
+  /** Checks whether a store with this name exists. */
   readonly hasStore: (name: string) => boolean;
-  /** The Job that looks for a cluster's newest backup. */
+  /** The Job that searches for a cluster's newest backup. */
   readonly search: JobOutcome;
 }
 
@@ -136,7 +136,10 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
   }
 }
 
-/** The last backup of a deleted cluster names a member, but lacks no write of the others. */
+/**
+ * Checks whether this is the final backup of a deleted cluster. Such a backup names one member, but holds the writes of
+ * all.
+ */
 function isFinal({ metadata, spec, status }: EtcdBackup): boolean {
   return metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
 }

@@ -5,20 +5,20 @@ import { truncateMessage, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 
-/** The first status of a new EtcdRestore. Each function below builds the status of one later stage. */
+/** Builds the first status of a new EtcdRestore. Each function below builds the status of one later stage. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
   const progress = { phase: "Validating", reason: "Validating", message: "validating the source" } as const;
   return { ...progressStatus(restore, progress, nowMs), startedAt: timestamp(nowMs) };
 }
 
-/** A restore that knows its snapshot. */
+/** Builds the status of a restore whose snapshot has been resolved. */
 export function resolvedStatus(restore: EtcdRestore, snapshot: RestoreSnapshot, nowMs: number): EtcdRestoreStatus {
   const { clusterName, inPlace } = restore.spec;
   const message = `${inPlace ? "restoring" : "creating"} EtcdCluster ${clusterName} from ${snapshot.key}`;
   return { ...progressStatus(restore, { phase: "Validating", reason: "Validating", message }, nowMs), snapshot };
 }
 
-/** A restore on its way. */
+/** Builds the status of a restore that is in progress. */
 export function progressStatus(
   restore: EtcdRestore,
   { phase, reason, message, clusterUid, restoredRevision }: RestoreProgress,
@@ -42,14 +42,17 @@ export function progressStatus(
   );
 }
 
-/** The condition that records when the trouble began. It outlasts the Job, which is replaced after it has failed. A delayed start is forgotten once it is over. */
+/**
+ * Builds the Retrying condition, which records when a problem began. It outlasts the Job, which is replaced after a
+ * failure. If the problem only delayed the pod's start, the condition is dropped once the delay is over.
+ */
 function retryingCondition({ status }: EtcdRestore, current: JobProblem): readonly ConditionUpdate<"Retrying">[] {
   const previous = findCondition(status?.conditions, "Retrying");
   const { reason, message } = previous && !START_DELAYS.has(previous.reason) ? previous : current;
   return reason === "Fetching" ? [] : [{ type: "Retrying", status: "True", reason, message }];
 }
 
-/** A restore whose cluster is complete. */
+/** Builds the status of a restore that has completed. */
 export function completedStatus(
   restore: EtcdRestore,
   { clusterUid, restoredRevision, note }: Omit<Extract<RestoreStep, { readonly kind: "Complete" }>, "kind">,
@@ -74,7 +77,10 @@ export function completedStatus(
   );
 }
 
-/** A restore whose name has completed on the data before. It counts as complete, so that GitOps tools stay healthy. */
+/**
+ * Builds the status of a restore that is skipped because one with the same name has already completed on this data. It
+ * counts as complete, so that GitOps tools report it as healthy.
+ */
 export function skippedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
   const message =
     `an EtcdRestore ${restore.metadata.name} has already completed on the data of EtcdCluster ${restore.spec.clusterName}, ` +
@@ -90,7 +96,7 @@ export function skippedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreS
   );
 }
 
-/** A restore that will not be. */
+/** Builds the status of a restore that has failed permanently. */
 export function failedRestoreStatus(
   restore: EtcdRestore,
   { reason, message: fullMessage }: JobProblem,

@@ -6,24 +6,24 @@ import {
   MIN_REMAINING_VALIDITY_MS,
 } from "./certificate-lifetime.ts";
 
-/** When a certificate is valid. */
+/** The validity period of a certificate. */
 export interface Validity {
   readonly beginMs: number;
   readonly endMs: number;
 }
 
-/** An authority's certificate. */
+/** A CA certificate. */
 export interface CACertificate extends Validity {
   readonly id: string;
 }
 
-/** An authority whose key the operator has. */
+/** A CA whose private key the operator has. */
 export interface SigningCA extends CACertificate {
-  /** Since when all of the cluster's Secrets trust it; Infinity until that is written down. */
+  /** The time since which all of the cluster's Secrets trust this CA. Infinity until that is recorded. */
   readonly trustedSinceMs: number;
 }
 
-/** The cluster's authority, and the one that signed before it unless its key is lost. */
+/** The cluster's current CA, and the previous one unless its key is lost. */
 export interface ClusterCAs {
   readonly current: SigningCA;
   readonly predecessor: SigningCA | undefined;
@@ -32,7 +32,7 @@ export interface ClusterCAs {
 /** A Secret with the certificate of a member or a client. */
 export interface Leaf extends Validity {
   readonly trusted: readonly CACertificate[];
-  /** Ids of those among them that vouch for it: several may share a key. */
+  /** The IDs of the trusted CAs that verify this certificate. There can be several, because CAs may share a key. */
   readonly issuers: readonly string[];
 }
 
@@ -51,41 +51,56 @@ export function caRotation({ current }: ClusterCAs, leaves: readonly Leaf[], now
   return nowMs < current.trustedSinceMs + INTRODUCTION_MS ? "Introducing" : "Retiring";
 }
 
-/** An authority gets a successor when the certificates that it signs would have to end with it. */
+/**
+ * Returns the time at which a CA is replaced: when its own expiry would shorten the certificates that it signs, but not
+ * before two thirds of its lifetime.
+ */
 export function caRenewalMs(ca: Validity): number {
   return Math.max(twoThirdsMs(ca), ca.endMs - CERTIFICATE_LIFETIME_MS);
 }
 
-/** Whether a Secret trusts whoever signs now, and whoever will. */
+/** Checks whether a Secret trusts both the CA that signs now and the one that will sign next. */
 export function trustsCurrentCAs(cas: ClusterCAs, { trusted }: Leaf, nowMs: number): boolean {
   return [cas.current, activeSigner(cas, nowMs)].every(({ id }) => trusted.some((ca) => ca.id === id));
 }
 
-/** Whether it is time to write down that all Secrets trust the new authority. */
+/** Checks whether it is time to record that all Secrets trust the new CA. */
 export function isAnnouncementComplete(cas: ClusterCAs, leaves: readonly Leaf[], nowMs: number): boolean {
   return cas.current.trustedSinceMs === Infinity && leaves.every((leaf) => trustsCurrentCAs(cas, leaf, nowMs));
 }
 
-/** Who signs now. A certificate may be needed any day, and running programs trust only what they read when they started. */
+/**
+ * Returns the CA that signs certificates now. The previous CA signs while the new one is being introduced, because a
+ * certificate may be needed at any time, and running programs trust only the CAs that they loaded at startup.
+ */
 export function activeSigner({ current, predecessor }: ClusterCAs, nowMs: number): SigningCA {
   const isIntroduced = nowMs >= current.trustedSinceMs + INTRODUCTION_MS;
   return !isIntroduced && predecessor && predecessor.endMs > nowMs + MIN_REMAINING_VALIDITY_MS ? predecessor : current;
 }
 
-/** Whether all who take this certificate take one that is signed now, programs that have run for months among them. */
+/**
+ * Checks whether every program that accepts this certificate would also accept one that is signed now, including
+ * programs that have been running for months.
+ */
 export function canReissueSafely(cas: ClusterCAs, { issuers }: Leaf, nowMs: number): boolean {
   const { id, trustedSinceMs } = activeSigner(cas, nowMs);
   return issuers.includes(id) || nowMs >= trustedSinceMs + INTRODUCTION_MS;
 }
 
-/** From when members would accept a new certificate in this one's place. It is in the future only if no predecessor can sign. */
+/**
+ * Returns the time from which members would accept a replacement for this certificate. It is in the future only if no
+ * previous CA can sign.
+ */
 export function replaceableFromMs(cas: ClusterCAs, { issuers }: Leaf, nowMs: number): number {
   const { id, trustedSinceMs } = activeSigner(cas, nowMs);
-  // Whoever was told of the current authority was told of the signer too.
+  // A Secret that received the current CA also received the signing CA.
   return issuers.includes(id) ? -Infinity : Math.min(trustedSinceMs, cas.current.trustedSinceMs) + DELIVERY_MS;
 }
 
-/** A certificate is renewed after two thirds of its life. It waits for a new authority, but never until it expires. */
+/**
+ * Returns the time at which a certificate is renewed, normally after two thirds of its lifetime. The renewal waits for
+ * the introduction of a new CA, but never until the certificate expires.
+ */
 export function renewalMs(cas: ClusterCAs | undefined, leaf: Leaf, nowMs: number): number {
   if (!cas) return twoThirdsMs(leaf);
   const { id, trustedSinceMs } = cas.current;
@@ -97,7 +112,10 @@ export function renewalMs(cas: ClusterCAs | undefined, leaf: Leaf, nowMs: number
   );
 }
 
-/** When a certificate that is signed now ends. What a predecessor signs must not outlast the trust in it. */
+/**
+ * Returns the expiry time for a certificate that is signed now. A certificate from the previous CA must expire before
+ * that CA stops being trusted.
+ */
 export function expiryMs(cas: ClusterCAs, nowMs: number): number {
   const signer = activeSigner(cas, nowMs);
   const fromMs = signer === cas.current ? nowMs : Math.min(nowMs, cas.current.trustedSinceMs);
@@ -105,8 +123,9 @@ export function expiryMs(cas: ClusterCAs, nowMs: number): number {
 }
 
 /**
- * Whom a Secret that is written now trusts. Of the `known` authorities a former one stays until all that it signed has expired,
- * for programs keep what they have read, and in any case while one of `shown` is of it.
+ * Returns the CAs that a Secret written now should trust. A former CA in `knownCAs` stays until every certificate that
+ * it signed has expired, because programs keep the certificates that they have loaded. It also stays while it is the
+ * issuer of one of `activeLeaves`.
  */
 export function trustBundle(
   cas: ClusterCAs,

@@ -1,6 +1,6 @@
 import type { AccountChange, KeyPermission, UserAccount } from "../../types/user/user-account.ts";
 
-/** An account as it should be; the role of its own comes first. */
+/** The desired state of an account. The user's own role comes first in `roles`. */
 export type DesiredAccount = Readonly<
   Record<"permissions", readonly KeyPermission[]> & Record<"roles", readonly string[]>
 >;
@@ -13,7 +13,7 @@ export type DesiredAccount = Readonly<
 export function accountChanges(desired: DesiredAccount, account: UserAccount): readonly AccountChange[] {
   const { permissions, roles } = account;
   const [ownRole] = desired.roles;
-  // A restored snapshot may have given it to somebody else, who must not get what this user is about to get.
+  // In a restored snapshot, the role may belong to another user, who must not receive this user's new permissions.
   const belongsToOtherUser = permissions !== undefined && ownRole !== undefined && roles?.includes(ownRole) !== true;
   if (belongsToOtherUser)
     return [{ kind: "DeleteRole" }, ...accountChanges(desired, { ...account, permissions: undefined })];
@@ -28,12 +28,15 @@ export function accountChanges(desired: DesiredAccount, account: UserAccount): r
     ...[...currentRoles]
       .filter((role) => !desired.roles.includes(role))
       .map((role) => ({ kind: "TakeRole", role }) as const),
-    // Last, for one that is not there holds up what comes after it.
+    // Grant roles last, because a role that does not exist would block the changes after it.
     ...desired.roles.filter((role) => !currentRoles.has(role)).map((role) => ({ kind: "GiveRole", role }) as const),
   ];
 }
 
-/** etcd may keep two permissions for the same keys beside each other, of which one would allow too much. */
+/**
+ * Returns the changes that grant a permission. etcd may hold two permissions for the same keys, and one of them would
+ * allow too much, so duplicates are revoked first.
+ */
 function grantChanges(permission: KeyPermission, granted: readonly KeyPermission[]): readonly AccountChange[] {
   const matching = granted.filter((existing) => areSameKeys(existing, permission));
   if (matching.length === 1 && matching[0]?.access === permission.access) return [];

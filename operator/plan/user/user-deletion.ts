@@ -3,13 +3,13 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
 import { isUserRecorded } from "./user-step.ts";
 
-/** What the deletion of an EtcdUser does next. */
+/** The next action for an EtcdUser that is being deleted. */
 export type UserDeletionStep =
   | { readonly kind: "Wait"; readonly message: string }
-  /** See what etcd has of it. */
+  /** Read the user and its role from etcd. */
   | { readonly kind: "Observe" }
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[] }
-  /** Let the object go. */
+  /** Remove the finalizer. */
   | { readonly kind: "Release" };
 
 /**

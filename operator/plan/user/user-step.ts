@@ -6,35 +6,40 @@ import { USER_ROLE_PREFIX, userName } from "../../types/user/user-names.ts";
 import type { UserReason } from "../../types/user/user-reason.ts";
 import { accountChanges, type DesiredAccount } from "./account-changes.ts";
 
-/** Everything that a decision about an EtcdUser rests on. */
+/** The observed state of an EtcdUser, and the only input of `userStep`. */
 export interface UserObservation {
   readonly user: EtcdUser;
-  /** The one that it names, if there is one. */
+  /** The EtcdCluster that the user refers to, if it exists. */
   readonly cluster: EtcdCluster | undefined;
-  /** Whether the name is the operator's or its members', who let in at their peer ports whoever has a certificate with it. */
+  /**
+   * Whether the name is reserved for the operator or the members. The peer ports accept any certificate with such a
+   * name.
+   */
   readonly isReserved: boolean;
-  /** Another EtcdUser that has the same user, and had it first. */
+  /** The name of another EtcdUser that claimed the same etcd user first. */
   readonly conflictingUser: string | undefined;
   readonly desired: DesiredAccount;
-  /** What etcd has. AsWanted: it was so a short while ago, and nothing has changed since that we know of. */
+  /** The account in etcd. AsWanted means that it recently matched the spec, and no change has been observed since. */
   readonly account: UserAccount | "AsWanted" | { readonly problem: string };
-  /** Whether its Secret is there, with a good certificate. */
+  /** Whether the user's Secret exists and has a valid certificate. */
   readonly hasSecret: boolean;
 }
 
 /** The next action for an EtcdUser. Every step is safe to repeat. */
 export type UserStep =
-  /** Nothing can be done until something else has happened. */
+  /** Report the reason, and wait for it to be resolved. */
   | { readonly kind: "Wait"; readonly reason: UserReason; readonly message: string }
-  /** It cannot be seen whether all is still well: what the status says stays. */
+  /** The account cannot be checked at the moment. Keep the status and reconcile again later. */
   | { readonly kind: "Requeue" }
-  /** Write into the status which user it is, before there is one: from then on it is known to be ours. */
+  /**
+   * Record the user's name in the status before the user is created. This marks the user as managed by this EtcdUser.
+   */
   | { readonly kind: "RecordTarget" }
-  /** `isRepair`: it was as wanted, and somebody else has changed it. */
+  /** `isRepair` means that the account matched the spec until it was changed outside the operator. */
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
-  /** `isSettled`: nothing else is to be done. */
+  /** `isSettled` means that no other step remains. */
   | { readonly kind: "WriteSecret"; readonly isSettled: boolean }
-  /** All else is as wanted: see to it that etcd has the password of the Secret. */
+  /** Set the password in etcd to the one in the Secret. Everything else matches the spec. */
   | { readonly kind: "SetPassword" }
   | { readonly kind: "None" };
 
@@ -49,7 +54,7 @@ function secretStep({ user, account, hasSecret }: UserObservation): UserStep {
   return { kind: hasPassword && account !== "AsWanted" ? "SetPassword" : "None" };
 }
 
-/** Whether the user in etcd was made for this EtcdUser, in this cluster. */
+/** Checks whether the status records that the etcd user was created for this EtcdUser in this cluster. */
 export function isUserRecorded({ status }: EtcdUser, cluster: EtcdCluster): boolean {
   return status?.user !== undefined && status.clusterUID === cluster.metadata.uid;
 }
@@ -65,7 +70,7 @@ function refusal({ user, cluster, isReserved, conflictingUser }: UserObservation
   if (!cluster) return wait("ClusterNotFound", `EtcdCluster ${clusterName} does not exist`);
   if (cluster.metadata.deletionTimestamp !== undefined)
     return wait("ClusterDeleted", `EtcdCluster ${clusterName} is being deleted`);
-  // It goes on serving whom it knows.
+  // A paused cluster keeps serving its existing users.
   if (cluster.spec.paused)
     return wasReconciled(user) ? { kind: "Requeue" } : wait("ClusterPaused", `EtcdCluster ${clusterName} is paused`);
   if (cluster.spec.tls?.secrets) {
@@ -77,7 +82,7 @@ function refusal({ user, cluster, isReserved, conflictingUser }: UserObservation
   }
   const currentMode = cluster.status?.tls?.mode;
   if (currentMode === undefined || currentMode === "Disabled") {
-    // Before the operator has looked at a cluster for the first time nobody knows better.
+    // Until the cluster's first reconcile, its status has no TLS mode, so assume the default.
     const isTlsPending = (cluster.spec.tls?.mode ?? currentMode ?? "Required") !== "Disabled";
     const remedy = isTlsPending
       ? "waiting for the members to enable TLS"
@@ -95,13 +100,14 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
   if (account === "AsWanted" || !cluster) return undefined;
   const wasReady = wasReconciled(user);
   if ("problem" in account) {
-    // It takes no member to sign a certificate, and a cluster may sleep for longer than one lasts.
+    // Signing a certificate needs no member, and a cluster may be hibernated for longer than a certificate is valid.
     if (!hasSecret && wasReady && isUserRecorded(user, cluster)) return { kind: "WriteSecret", isSettled: false };
     return wasReady ? { kind: "Requeue" } : wait("ClusterUnavailable", account.problem);
   }
   const name = userName(user);
   if (!isUserRecorded(user, cluster)) {
-    // A cluster that was restored has the users of before, who have the operator's roles, perhaps of an EtcdUser of another name.
+    // A restored cluster has the snapshot's users. Those with one of the operator's roles were created by an EtcdUser,
+    // possibly one with a different name.
     const isUnmanaged = account.roles?.some((role) => role.startsWith(USER_ROLE_PREFIX)) === false;
     if (!isUnmanaged) return { kind: "RecordTarget" };
     const remedy = `delete it if it is unused (etcdctl user delete '${name}'), or create an EtcdUser with another spec.name`;
@@ -112,13 +118,13 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
     const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
     return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isSettled: false };
   }
-  // A further role may not be there for long, and certificates have to be renewed all the same.
+  // An additional role may be missing for a long time, and the certificate must still be renewed.
   const isUsable = changes.every((change) => change.kind === "GiveRole" && change.role !== desired.roles[0]);
   if (!hasSecret && isUsable && changes.length > 0) return { kind: "WriteSecret", isSettled: false };
   return changes.length > 0 ? { kind: "Change", changes, isRepair: wasReady } : undefined;
 }
 
-/** Whether all was as the spec of now says, until somebody else changed it. */
+/** Checks whether the account has matched the current spec, even if it has drifted since. */
 function wasReconciled({ metadata, status }: EtcdUser): boolean {
   const ready = findCondition(status?.conditions, "Ready");
   return (ready?.status === "True" || ready?.reason === "Drifted") && ready.observedGeneration === metadata.generation;

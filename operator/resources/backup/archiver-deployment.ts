@@ -24,7 +24,7 @@ export interface Deployment {
   };
 }
 
-/** A schedule with `spec.archive`, and the objects that it names. The cluster has its ID. */
+/** A schedule with `spec.archive`, and the objects that it references. The cluster must already have an ID. */
 export interface ArchiverInputs {
   readonly schedule: EtcdBackupSchedule;
   readonly cluster: EtcdCluster;
@@ -42,8 +42,9 @@ const STATE_PORT: Partial<Container> = {
 };
 
 /**
- * The archiver of a schedule. It is a pod of its own, so that neither the members nor the operator get the store's keys. Two
- * archivers only write duplicates, so the default rolling update is safe.
+ * Builds the Deployment of a schedule's archiver. The archiver runs in its own pod, so that neither the members nor the
+ * operator get the store's credentials. Two concurrent archivers only write duplicates, so the default rolling update
+ * is safe.
  */
 export function archiverDeployment(inputs: ArchiverInputs, platform: Platform): Deployment {
   const { schedule, cluster, store } = inputs;

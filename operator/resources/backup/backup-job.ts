@@ -15,21 +15,25 @@ import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from ".
 import { jobResources, storeJobPod, type StorePodInputs } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
-/** What a backup's Job works on. */
+/** The inputs of a backup's Job. */
 export interface BackupJobInputs {
   readonly backup: EtcdBackup;
   readonly store: EtcdBackupStore;
   readonly task: BackupTask;
-  /** The cluster's spec as long as there is a cluster: its Jobs run where its members may run. */
+  /** The cluster's spec, if the cluster still exists. The Job runs on the nodes that the members may run on. */
   readonly cluster?: EtcdClusterSpec;
-  /** Whether the Jobs' certificate is still to be made: a cluster that was paused under an earlier release gets none. */
+  /**
+   * Whether the certificate for backup Jobs does not exist yet. A cluster that was paused under an earlier release does
+   * not get one.
+   */
   readonly lacksCertificate?: boolean;
 }
 
 /**
- * Tells Kubernetes to run one piece of work of a backup in a pod of its own, so that it outlives a restart of the
- * operator. It runs the operator's image, whatever the members run: its command is the operator's. Its pod speaks to
- * nobody but the member and the store, and works without the cluster's ServiceAccount, which may be gone by then.
+ * Builds the Job that runs one task of a backup in its own pod, so that the task survives a restart of the operator.
+ * The Job runs the operator's image regardless of the members' image, because its command belongs to the operator. The
+ * pod connects only to the member and the store. It does not use the cluster's ServiceAccount, which may already be
+ * deleted.
  */
 export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
   const { backup, task } = inputs;
@@ -88,13 +92,14 @@ function podInputs({ backup, store, task, cluster, lacksCertificate }: BackupJob
 function withClaim(access: StoreAccess, claimName: string): StoreAccess {
   return {
     ...access,
-    // The claim itself is not marked read-only: a file system whose node went down has a journal to replay when it is mounted.
+    // The claim itself is not marked read-only, because after a node failure the file system must replay its journal
+    // when it is mounted.
     volumes: [...access.volumes, { name: DATA_VOLUME, persistentVolumeClaim: { claimName } }],
     volumeMounts: [...access.volumeMounts, { name: DATA_VOLUME, mountPath: DATA_FOLDER, readOnly: true }],
   };
 }
 
-/** Adds one of the cluster's certificates to what a pod mounts. */
+/** Adds one of the cluster's certificates to a pod's volumes and mounts. */
 export function withCertificate(access: StoreAccess, cluster: string, purpose: CertificatePurpose): StoreAccess {
   return {
     ...access,

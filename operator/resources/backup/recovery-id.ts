@@ -1,7 +1,7 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { templateHash } from "../workload/template-hash.ts";
 
-/** A digest of `spec.recovery`. Undefined unless that is about the outage that the cluster is in now. */
+/** Returns a digest of `spec.recovery`, or undefined unless that field refers to the cluster's current outage. */
 export function recoveryId({ metadata, spec, status }: EtcdCluster): string | undefined {
   if (!spec.recovery || status?.quorumLostAt === undefined) return undefined;
   const { member, quorumLostAt, storeRef, attempt } = spec.recovery;

@@ -23,11 +23,11 @@ import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
 const EPHEMERAL_STORAGE = "ephemeral-storage";
-/** The fetched snapshot, the restore's copy of it, and the data. */
+/** The disk must hold the fetched snapshot, the restore's copy of it, and the restored data. */
 const SNAPSHOT_COPIES = 3;
-/** A rebuild also keeps the keys that have changed since its backup. */
+/** A rebuild from the archive also stores the keys that have changed since its base backup. */
 const SNAPSHOT_COPIES_WITH_ARCHIVE = 4;
-/** For the WAL's first segments and LevelDB's compactions. */
+/** The space for the WAL's first segments and for LevelDB's compactions. */
 const RESERVED_MIB = 256;
 
 /** A completed backup, and the objects that a rehearsal of it uses. */
@@ -36,11 +36,11 @@ export interface RehearsalInputs {
   readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;
   readonly store: EtcdBackupStore;
   readonly backup: EtcdBackup;
-  /** The newest revision that the archive in this store offers. The rehearsal rebuilds it too. */
+  /** The newest revision that the archive in this store can restore. The rehearsal also rebuilds that revision. */
   readonly archive?: { readonly clusterId: string; readonly revision: number } | undefined;
 }
 
-/** The Job of a rehearsal. No Service selects its pod, and its member listens only on the loopback interface. */
+/** Builds the Job of a rehearsal. No Service selects its pod, and its member listens only on the loopback interface. */
 export function rehearsalJob(inputs: RehearsalInputs, platform: Platform): Job {
   const { schedule, cluster, store, backup } = inputs;
   const { name, namespace } = schedule.metadata;
@@ -74,7 +74,7 @@ export function rehearsalJob(inputs: RehearsalInputs, platform: Platform): Job {
   };
 }
 
-/** The pod of a restore, with an emptyDir in place of the claim. */
+/** Builds the pod of a rehearsal, which is a restore pod with an emptyDir in place of the claim. */
 function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
   const { cluster, store, backup, archive } = inputs;
   const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
@@ -107,7 +107,10 @@ function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
   return { ...pod, initContainers, containers, volumes };
 }
 
-/** It is a copy of the container that fetches, because only that one has the store's keys. */
+/**
+ * Returns the init container that verifies the archive, if there is an archive. It is a copy of the fetch container,
+ * because only that container has the store's credentials.
+ */
 function archiveCheckContainers(fetch: Container, { cluster, store, archive }: RehearsalInputs): readonly Container[] {
   if (!archive) return [];
   const target = [...timelineArguments(cluster, archive.clusterId), `--revision=${String(archive.revision)}`];
@@ -115,7 +118,10 @@ function archiveCheckContainers(fetch: Container, { cluster, store, archive }: R
   return [{ ...fetch, name: ARCHIVE_CONTAINER, command }];
 }
 
-/** Without the request, the Job could fill a node and evict its neighbors. The members' own limit is meant for their logs. */
+/**
+ * Adds a request for ephemeral storage. Without it, the Job could fill a node's disk and cause other pods to be
+ * evicted. Also drops the members' ephemeral storage limit, which is sized for their logs.
+ */
 function withEphemeralStorage(resources: Resources | undefined, sizeMib: number): Resources {
   const { [EPHEMERAL_STORAGE]: _memberLimit, ...limits } = resources?.limits ?? {};
   const requests = { ...resources?.requests, [EPHEMERAL_STORAGE]: `${String(sizeMib)}Mi` };

@@ -16,7 +16,7 @@ import {
 import type { Labels } from "../kubernetes-objects.ts";
 import { recoveryId } from "./recovery-id.ts";
 
-/** An EtcdBackup that nobody wrote by hand. */
+/** An EtcdBackup that the operator creates. */
 export interface RequestedBackup {
   readonly apiVersion: typeof API_VERSION;
   readonly kind: "EtcdBackup";
@@ -30,9 +30,9 @@ export interface RequestedBackup {
 }
 
 /**
- * The backup that a schedule takes for one of its times. Its name follows from the time, so that it is taken once,
- * whoever creates it. It has no owner: backups stay when their schedule is deleted. When its retention deletes it, the
- * stored snapshot goes along.
+ * Builds the backup for one of a schedule's times. Its name is derived from the time, so that the backup is taken only
+ * once, no matter which process creates it. It has no owner, so that backups remain when their schedule is deleted.
+ * When the retention policy deletes it, the stored snapshot is deleted too.
  */
 export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: number): RequestedBackup {
   return {
@@ -49,15 +49,18 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
   };
 }
 
-/** The backup that a schedule takes out of turn, because its archive needs one. It counts for the retention like any other. */
+/**
+ * Builds an unscheduled backup that a schedule's archive needs. The retention policy counts it like any other backup.
+ */
 export function extraBackup(schedule: EtcdBackupSchedule, timeMs: number, cause: string): RequestedBackup {
   const { metadata, ...backup } = scheduledBackup(schedule, timeMs);
   return { ...backup, metadata: { ...metadata, annotations: { [ANNOTATIONS.takenFor]: cause } } };
 }
 
 /**
- * A backup of one volume of a cluster that is being deleted; undefined if its spec names no store. The final one outlives the
- * cluster. One that only serves to compare the volumes takes its snapshot along when it is deleted.
+ * Builds a backup of one volume of a cluster that is being deleted, or returns undefined if the spec names no store.
+ * The final backup outlives the cluster. A backup that only serves to compare the volumes is deleted together with its
+ * snapshot.
  */
 export function finalBackup(
   { metadata, spec }: EtcdCluster,
@@ -80,7 +83,10 @@ export function finalBackup(
   };
 }
 
-/** The backup of one survivor, or of its volume; undefined unless a recovery is asked for. It stays until a person deletes it. */
+/**
+ * Builds the backup of one surviving member or of its volume, or returns undefined unless a recovery is requested. The
+ * backup remains until a user deletes it.
+ */
 export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume = false): RequestedBackup | undefined {
   const { name, namespace, uid } = cluster.metadata;
   const { recovery } = cluster.spec;

@@ -5,23 +5,23 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { peerHostSuffix, podName, type BackupJobPurpose } from "../../types/names.ts";
 import type { StoreAccess } from "./store-access.ts";
 
-/** The program of the image that does the operator's work in pods. */
+/** The executable in the image that runs the operator's subcommands in pods. */
 export const OPERATOR_BINARY = "/kvorum/dist/bin/kvorum-operator";
 
-/** Where a member's volume is mounted. */
+/** The mount path of a member's volume. */
 export const DATA_FOLDER = "/var/lib/kvorum";
 
-/** Where a snapshot is handed to the container that makes data of it. */
+/** The folder in which a fetched snapshot is passed to the container that restores it. */
 export const FETCHED_FOLDER = "/var/lib/kvorum-fetched";
 
 /** A snapshot in a store. */
 export interface StoredSnapshot {
   readonly key: string;
-  /** Checksum that its bytes must have, if it is known. */
+  /** The expected checksum of the snapshot, if it is known. */
   readonly sha256?: string;
 }
 
-/** What a Job of a backup is to do. */
+/** The task of a backup's Job. */
 export type BackupTask =
   /** Takes a snapshot from the member at that endpoint and stores it with its manifest. */
   | {
@@ -31,26 +31,31 @@ export type BackupTask =
       readonly backup: string;
       readonly backupUid: string;
       readonly clusterUid: string;
-      /** What the members have to say that they belong to: pods of a cluster that was made anew have the old names. */
+      /**
+       * The cluster ID that the members must report. The pods of a re-created cluster have the same names as the old
+       * ones.
+       */
       readonly clusterId: string;
-      /** Whether the member is to be taken as it is: the others may be gone. */
+      /** Whether to take the snapshot from the member even without a quorum, because the other members may be lost. */
       readonly isAlone?: boolean;
-      /** The claim that is read instead of asking a member. */
+      /** The claim to read instead of connecting to a member. */
       readonly claim?: string;
-      /** The moment that is rebuilt from the archive instead. */
+      /** The time or revision to rebuild from the archive instead of connecting to a member. */
       readonly fromArchive?: ArchiveTarget;
     }
-  /** Reads a stored snapshot to its end and compares it with its manifest. */
+  /** Reads a whole stored snapshot and compares it with its manifest. */
   | ({ readonly purpose: "verify" } & StoredSnapshot)
-  /** Deletes a stored snapshot and its manifest; with `backupUid`, unless another EtcdBackup stored them. */
+  /**
+   * Deletes a stored snapshot and its manifest. If `backupUid` is set, keeps them if another EtcdBackup stored them.
+   */
   | { readonly purpose: "delete"; readonly key: string; readonly backupUid?: string };
 
-/** The command of a backup's Job. */
+/** Returns the command of a backup's Job. */
 export function backupCommand(task: BackupTask, { args }: StoreAccess): readonly string[] {
   return [OPERATOR_BINARY, SUBCOMMANDS[task.purpose], ...args, `--key=${task.key}`, ...taskArguments(task)];
 }
 
-/** The command of the Job that looks for the newest backup of a cluster. */
+/** Returns the command of the Job that finds the newest backup of a cluster. */
 export function findCommand(
   {
     namespace,
@@ -63,20 +68,23 @@ export function findCommand(
   return [OPERATOR_BINARY, "backup-find", ...args, `--namespace=${namespace}`, `--cluster=${cluster}`, ...uid];
 }
 
-/** The flags that name the archive of a cluster's data with this ID. */
+/** Returns the flags that identify the archive of the cluster's data with this cluster ID. */
 export function timelineArguments({ metadata }: Pick<EtcdCluster, "metadata">, clusterId: string): readonly string[] {
   const { namespace, name, uid } = metadata;
   return [`--namespace=${namespace}`, `--cluster=${name}`, `--cluster-uid=${uid}`, `--cluster-id=${clusterId}`];
 }
 
-/** The command that fetches the snapshot of a restore and checks it: all that needs the store and its keys. */
+/**
+ * Returns the command that fetches and verifies the snapshot of a restore. This is the only step of the restore that
+ * needs the store and its keys.
+ */
 export function fetchCommand(snapshot: StoredSnapshot, access: StoreAccess): readonly string[] {
   return [...backupCommand({ purpose: "verify", ...snapshot }, access), `--keep-folder=${FETCHED_FOLDER}`];
 }
 
 /**
- * The command that fills the volume of a cluster's first member with it. The members' release runs it, which may be an older
- * one: it knows no newer flags than these.
+ * Returns the command that restores the fetched snapshot to the volume of a cluster's first member. It runs in the
+ * members' image, which may be an older release that supports no newer flags than these.
  */
 export function restoreCommand(
   cluster: Pick<EtcdCluster, "metadata" | "status">,
@@ -92,7 +100,7 @@ export function restoreCommand(
     `--data-dir=${DATA_FOLDER}`,
     `--cluster-uid=${incarnationOf(cluster)}`,
     ...(status?.restoring ? ["--replace"] : []),
-    // Earlier releases ran in the members' own pods and had to ask which one they were in.
+    // Earlier releases ran this command in every member's pod, and compare these two flags to find the seed.
     `--seed-pod=${seed}`,
     `--pod=${seed}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,

@@ -5,7 +5,7 @@ import { storeFiles, storeFolder } from "./store-files.ts";
 const TLS_VOLUME = "external-tls";
 const USER_VOLUME = "external-user";
 
-/** Adds the Secrets of an external etcd to a Job's pod, and returns the flags that name them. */
+/** Adds the Secrets of an external etcd to a Job's pod, along with the flags that point to them. */
 export function withExternal(access: StoreAccess, external: External): StoreAccess {
   const { tlsSecretRef, tlsServerName, insecureSkipTLSVerify, userSecretRef, passwordKey } = external;
   const tls = { name: TLS_VOLUME, kind: "Secret", keys: ["ca.crt", "tls.crt", "tls.key"] } as const;

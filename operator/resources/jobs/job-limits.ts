@@ -1,18 +1,23 @@
 import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../../types/jobs/job-deadline.ts";
 import type { Job } from "../kubernetes-objects.ts";
 
-/** How often a Job is tried again before it has failed; a pod that its node had to give up is not counted. */
+/**
+ * The number of retries before a Job fails. A pod that is lost to a disruption, such as a node drain, does not count.
+ */
 const RETRIES = 3;
-/** What a command ends with when only a person can help. */
+/** The exit code of a command whose failure needs manual intervention. */
 const EXIT_PERMANENT_FAILURE = 2;
-/** The Jobs whose time does not depend on the size of a snapshot. */
+/** The Jobs whose duration does not depend on the size of a snapshot. */
 const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
-/** The deadline of a Job that is not limited by its progress. */
+/** The deadline of a Job that does not rely on stall detection. */
 export const DEADLINE_SECONDS = 6 * 3600;
 
 /**
- * How long a Job tries whose work that container does, or all of them do if undefined. A drained node is no failure of the
- * work; a store that refuses the keys will refuse them again.
+ * Returns the retry limit, the deadline and the failure policy of a Job. `containerName` is the container that does the
+ * work. If it is undefined, the policy applies to all containers.
+ *
+ * A node drain does not count as a failure. A permanent error, such as rejected credentials, fails the Job at once,
+ * because a retry would fail again.
  */
 export function jobLimits(
   containerName?: string,

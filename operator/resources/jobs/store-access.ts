@@ -10,23 +10,23 @@ import type { EtcdBackupStore, EtcdBackupStoreSpec } from "../../types/store/etc
 import type { Labels, Volume, VolumeMount } from "../kubernetes-objects.ts";
 import { storeFiles, storeFolder, type StoreFiles, type StoreMount } from "./store-files.ts";
 
-/** Where a store's volume is mounted in a pod. */
+/** The mount path of a store's volume in a pod. */
 const MOUNT_PATH = "/var/lib/kvorum-backups";
 const VOLUME_NAME = "backups";
 
-/** How a pod reaches a store. */
+/** The flags, volumes and identity with which a pod accesses a store. */
 export interface StoreAccess {
-  /** What a backup command is told about it. */
+  /** The flags that describe the store to a backup command. */
   readonly args: readonly string[];
   readonly volumes: readonly Volume[];
   readonly volumeMounts: readonly VolumeMount[];
-  /** Whose role may use the store; undefined if the pod needs to be nobody. */
+  /** The ServiceAccount whose role grants access to the store. Undefined if the pod needs no identity. */
   readonly serviceAccountName?: string;
 }
 
 /**
- * What a pod needs in order to reach a store. Credentials are neither in the pod's spec nor in its environment: kubelet
- * mounts the Secret as files, and the operator has not to read it.
+ * Returns the settings that a pod needs to access a store. Credentials appear neither in the pod's spec nor in its
+ * environment. The kubelet mounts the Secret as files, so the operator does not need to read it.
  */
 export function storeAccess(
   { spec: { s3, azure, persistentVolumeClaim } }: EtcdBackupStore,
@@ -44,7 +44,10 @@ export function storeAccess(
   };
 }
 
-/** The same for a pod that works on what is in a snapshot, and not only on where it is: it has the keys of the encryption. */
+/**
+ * Returns the same as `storeAccess`, plus the encryption keys. Use it for a pod that reads or writes the content of a
+ * snapshot.
+ */
 export function snapshotAccess(store: EtcdBackupStore, mode: "Read" | "Write"): StoreAccess {
   const { encryption } = store.spec;
   const access = storeAccess(store, mode);
@@ -55,7 +58,10 @@ export function snapshotAccess(store: EtcdBackupStore, mode: "Read" | "Write"): 
   return withMounts(access, [storeFiles(files, [`--encryption-key-file=${storeFolder(name)}/${ENCRYPTION_KEY}`])]);
 }
 
-/** The labels that a pod needs to reach a store. Azure's webhook gives an identity only to pods with its label. */
+/**
+ * Returns the labels that a pod needs to access a store. Azure's webhook injects an identity only into pods with its
+ * label.
+ */
 export function storePodLabels({ spec: { azure } }: EtcdBackupStore): Labels {
   return azure?.serviceAccountName === undefined ? {} : { "azure.workload.identity/use": "true" };
 }
@@ -110,7 +116,7 @@ function networkAccess(
   };
 }
 
-/** What these files add to the access to a store. */
+/** Adds the flags, volumes and mounts of these files to the access settings. */
 function withMounts(access: StoreAccess, mounts: readonly (StoreMount | undefined)[]): StoreAccess {
   const definedMounts = mounts.filter((mount) => mount !== undefined);
   return {
@@ -147,7 +153,10 @@ function proxyLoginMount(field: StoreField, { proxy }: Bucket | BlobContainer): 
   return storeFiles(files, [`--${field}-proxy-credentials-folder=${storeFolder(name)}`]);
 }
 
-/** A cloud's webhook mounts a token by itself, other servers need one of ours. The API server's own stays away from both. */
+/**
+ * Returns the mount of a projected token for `stsEndpoint`. A cloud provider's webhook mounts a token itself, but other
+ * STS servers need one from the operator. Neither receives a token that the API server accepts.
+ */
 function tokenMount({ stsEndpoint }: Bucket): StoreMount | undefined {
   if (stsEndpoint === undefined) return undefined;
   const [name, path] = ["s3-token", "token"];

@@ -1,33 +1,34 @@
 import type { Volume, VolumeMount } from "../kubernetes-objects.ts";
 
-/** Keys of a Secret or ConfigMap that a command of a Job reads. */
+/** The keys of a Secret or ConfigMap that a Job's command reads. */
 export interface StoreFiles {
-  /** Of the volume, and of the folder where it is mounted. */
+  /** The name of the volume, and of the folder where it is mounted. */
   readonly name: string;
   readonly kind: "Secret" | "ConfigMap";
   readonly objectName: string;
   readonly keys: readonly string[];
 }
 
-/** Files in a pod, and what a command is told about them. */
+/** A volume, its mount, and the flags that point a command to its files. */
 export interface StoreMount {
   readonly args: readonly string[];
   readonly volume: Volume;
   readonly mount: VolumeMount;
 }
 
-/** Where a command finds what is mounted for it. */
+/** Returns the mount path of the volume with this name. */
 export function storeFolder(name: string): string {
   return `/etc/kvorum/${name}`;
 }
 
 /**
- * These keys and nothing else of the object. A pod begins without the object, too: kubelet tells in events alone what it waits
- * for, and the command says it in its last words.
+ * Mounts only the given keys of a Secret or ConfigMap. The volume is optional, so the pod starts even if the object is
+ * missing. The command then reports the problem in its termination message, whereas the kubelet would report it only in
+ * events.
  */
 export function storeFiles({ name, kind, objectName, keys }: StoreFiles, args: readonly string[]): StoreMount {
   const items = keys.map((key) => ({ key, path: key }));
-  // For the group that the pod's volumes belong to.
+  // Make the files readable by the group that owns the pod's volumes.
   const files = { defaultMode: 0o440, items, optional: true } as const;
   const source =
     kind === "Secret"

@@ -7,29 +7,32 @@ import type { Platform } from "../platform.ts";
 import { CONTAINER_SECURITY, podSecurity } from "../pod/pod-security.ts";
 import type { StoreAccess } from "./store-access.ts";
 
-/** What a pod does that works on a store. */
+/** The inputs of a pod that accesses a store. */
 export interface StorePodInputs {
-  /** Of its container. */
+  /** The name of the pod's container. */
   readonly name: string;
   readonly command: readonly string[];
   readonly access: StoreAccess;
-  /** It runs where the members may run, if there are any to be. */
+  /** The cluster's spec, if there is a cluster. The pod runs on the nodes that the members may run on. */
   readonly cluster?: Pick<EtcdClusterTemplate, "image" | "scheduling">;
   readonly resources?: Resources | undefined;
 }
 
-/** A ServiceAccount without a role would use the node's: that is nobody's wish, and hides the mistake. */
+/**
+ * Keeps a ServiceAccount without a role from falling back to the node's role, which is never intended and would hide
+ * the misconfiguration.
+ */
 const DISABLE_NODE_ROLE_ENV = [{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }] as const;
 const DEFAULT_RESOURCES = { requests: { cpu: "50m", memory: "128Mi" } } as const;
 
-/** The requests and limits that a store sets for its Jobs. */
+/** Returns the requests and limits that a store sets for its Jobs. */
 export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
   return memberResources(spec.jobs ?? {});
 }
 
 /**
- * The pod of a Job that speaks to a store. It runs the operator's image, whatever the members run: another one would get the
- * store's keys, and may not know the command.
+ * Builds the pod of a Job that accesses a store. It runs the operator's image regardless of the members' image. Any
+ * other image would get the store's credentials, and might not support the command.
  */
 export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec {
   const { name, command, access, cluster, resources = DEFAULT_RESOURCES } = inputs;
@@ -38,7 +41,7 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
     ...(access.serviceAccountName !== undefined && { serviceAccountName: access.serviceAccountName }),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    // Each try is a pod of its own, so that its last words can be read.
+    // Each attempt runs in its own pod, so that its termination message can be read.
     restartPolicy: "Never",
     terminationGracePeriodSeconds: 10,
     securityContext: podSecurity(platform),

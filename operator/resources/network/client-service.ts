@@ -5,8 +5,9 @@ import type { Service } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
 /**
- * Tells Kubernetes to lead clients to the members that serve: ready ones, which learners never are. What the spec leaves out is not
- * written: a node port, or the class of a load balancer, is then whoever's who chose it.
+ * Builds the Service that routes clients to the serving members. It routes only to ready pods, and learners are never
+ * ready. Fields that the spec omits are not written, so a node port or a load balancer class remains owned by the
+ * controller that chose it.
  */
 export function clientService(cluster: EtcdCluster, selectsIncarnation = true, selectsServing = false): Service {
   const { name } = cluster.metadata;

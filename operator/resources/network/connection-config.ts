@@ -3,15 +3,18 @@ import { certificateSecretName, clientHost, clientUrl, PORTS } from "../../types
 import type { ConfigMap } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
-/** How clients reach the members now. */
+/** The current settings with which clients connect to the members. */
 export interface ConnectionState {
-  /** Whether all of them want TLS. */
+  /** Whether the members require TLS. */
   readonly hasTls: boolean;
-  /** Whom clients trust, as PEM; undefined as long as not every member takes TLS. */
+  /** The CA certificates that clients trust, as PEM. Undefined until every member accepts TLS. */
   readonly ca: string | undefined;
 }
 
-/** What applications have to know of a cluster and is no secret, in the forms in which programs take it. */
+/**
+ * Builds the ConfigMap with a cluster's non-secret connection settings, in the formats that applications commonly
+ * accept.
+ */
 export function connectionConfig(cluster: EtcdCluster, { hasTls, ca }: ConnectionState): ConfigMap {
   const { metadata } = cluster;
   const host = clientHost(metadata);
@@ -19,7 +22,7 @@ export function connectionConfig(cluster: EtcdCluster, { hasTls, ca }: Connectio
   return {
     apiVersion: "v1",
     kind: "ConfigMap",
-    // Beside the Secret with a certificate, which has the same name.
+    // The ConfigMap has the same name as the Secret with the applications' certificate.
     metadata: ownedMetadata(cluster, certificateSecretName(metadata.name, "Connection")),
     data: {
       endpoints: clientUrl(metadata, hasTls),

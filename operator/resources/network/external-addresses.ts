@@ -1,10 +1,10 @@
-/** An address of the cluster outside of Kubernetes' own network. */
+/** An address at which the cluster is reachable from outside the Kubernetes network. */
 export interface ExternalAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** The Service for clients as it is: its load balancer and its node port are chosen by others. */
+/** The existing client Service. Other controllers assign its load balancer address and its node port. */
 interface LiveService {
   readonly spec?: {
     readonly type?: string;
@@ -17,14 +17,14 @@ interface LiveService {
   };
 }
 
-/** A member's pod, as far as it says which node it runs on. */
+/** The field of a member's pod that holds the address of its node. */
 interface ScheduledPod {
   readonly status?: { readonly hostIP?: string };
 }
 
 /**
- * Where clients outside reach the members: at the load balancer, or at the nodes that members run on. Others lead to them, too, but
- * not with `externalTrafficPolicy: Local`.
+ * Returns the addresses at which external clients reach the members: the load balancer, or the nodes that run members.
+ * Other nodes also forward to the members, but not with `externalTrafficPolicy: Local`.
  */
 export function externalAddresses(
   service: LiveService | undefined,

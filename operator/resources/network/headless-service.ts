@@ -3,7 +3,10 @@ import { memberSelector, peerServiceName, PORTS } from "../../types/names.ts";
 import type { Service } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
-/** Tells Kubernetes to give every pod a name of its own, also before it is ready: members have to meet to become ready. */
+/**
+ * Builds the headless Service that gives every pod its own DNS name. It also publishes pods that are not ready, because
+ * members must reach each other to become ready.
+ */
 export function headlessService(cluster: EtcdCluster): Service {
   const { name } = cluster.metadata;
   return {

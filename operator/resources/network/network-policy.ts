@@ -5,14 +5,15 @@ import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import type { NetworkPolicy, PolicyPort } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
-/** Every namespace has its name as a label (Kubernetes 1.21). */
+/** The label that holds the name of every namespace, since Kubernetes 1.21. */
 const NAMESPACE_NAME = "kubernetes.io/metadata.name";
 
 const tcp = (port: number): PolicyPort => ({ port, protocol: "TCP" });
 
 /**
- * Who may reach the client port. Whoever comes by a node port or a load balancer often has a node's address here, which nobody can
- * name beforehand, and any pod can come that way, too: where the Service is open to the outside and the spec names nobody, so is the port.
+ * Returns the ingress rules for the client port. If the Service is exposed outside Kubernetes and the spec lists no
+ * clients, the port is open to all sources. Traffic through a node port or a load balancer often arrives with a node's
+ * address, which cannot be known in advance, and any pod can take that route too.
  */
 function clientRules({ access, service }: EtcdCluster["spec"]): NetworkPolicy["spec"]["ingress"] {
   const ports = [tcp(PORTS.client)];
@@ -21,7 +22,10 @@ function clientRules({ access, service }: EtcdCluster["spec"]): NetworkPolicy["s
   return rulesFor(access?.clients ?? [{ podSelector: {} }], ports);
 }
 
-/** Namespaces, not labels of pods: any tenant can give his pods those. */
+/**
+ * The default sources for the metrics port. They select namespaces and not pod labels, because any tenant can label its
+ * own pods.
+ */
 const MONITORING: readonly AccessPeer[] = [
   { namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: "monitoring" } } },
   { namespaceSelector: { matchLabels: { [LABELS.monitoring]: "true" } } },
@@ -32,24 +36,34 @@ function metricsRules({ access }: EtcdCluster["spec"], staysOpen: boolean): Netw
   return staysOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING, ports);
 }
 
-/** A rule without anybody in it would let everybody in. */
+/**
+ * Returns the rule that allows these sources. Returns no rule for an empty list, because a rule with an empty `from`
+ * would allow all sources.
+ */
 function rulesFor(from: readonly AccessPeer[], ports: readonly PolicyPort[]): NetworkPolicy["spec"]["ingress"] {
   return from.length > 0 ? [{ from, ports }] : [];
 }
 
-/** What decides about a policy beside the spec. */
+/** The state, other than the spec, that the NetworkPolicy depends on. */
 export interface PolicyState {
-  /** There is one though no clients are named. */
+  /** Whether the cluster gets a policy even if the spec lists no clients. */
   readonly isRestricted: boolean;
-  /** The one that there is lets everybody read metrics, as those of earlier releases do: an upgrade cuts no monitoring off. */
+  /**
+   * Whether the existing policy allows all sources to read the metrics, as the policies of earlier releases do. The
+   * port then stays open, so that an upgrade does not break monitoring.
+   */
   readonly areMetricsOpen: boolean;
-  /** Where the operator's pod is. */
+  /** The namespace of the operator's pod. */
   readonly operatorNamespace: string;
 }
 
 /**
- * Tells the network who may reach the members: each other; the operator and the Jobs of backups; clients, on the client port;
- * the monitoring, on the port for metrics; and anybody, on the one that serves health alone. Undefined if no policy is wanted.
+ * Builds the members' NetworkPolicy, or returns undefined if the cluster should have none. The policy allows:
+ * - the members on the peer port,
+ * - the operator and backup Jobs on the client and peer ports,
+ * - clients on the client port,
+ * - monitoring on the metrics port,
+ * - all sources on the health port.
  */
 export function networkPolicy(
   cluster: EtcdCluster,

@@ -2,12 +2,12 @@ import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { containerCommands, type PodWithCommands } from "./container-commands.ts";
 
-/** The release of etcd that members stand in for. */
+/** The etcd release that the members are compatible with. */
 export type EtcdRelease = NonNullable<EtcdCluster["spec"]["server"]["compatibility"]>;
 
 const FLAG_3_7 = "--compatibility=3.7";
 
-/** Nothing for 3.6: pods from before there was a choice stay as they are. */
+/** Returns the server flags for a release. 3.6 has no flag, so that pods that predate the setting stay unchanged. */
 export function releaseArguments(release: EtcdRelease): readonly string[] {
   return release === "v3.7" ? [FLAG_3_7] : [];
 }
@@ -17,9 +17,12 @@ export function podEtcdRelease(pod: PodWithCommands): EtcdRelease {
 }
 
 /**
- * New clusters get the newest. Others stay as they are until the spec says otherwise, because the data rise with the last member
- * and cannot simply go back. The template says how they are, and the status if the StatefulSet is gone. Adopted volumes keep
- * the release that is `recorded` on their claims.
+ * Returns the etcd release that the members should be compatible with. A new cluster gets the newest one. An existing
+ * cluster keeps its release until the spec changes it, because the data is upgraded along with the last member and
+ * cannot easily be downgraded.
+ *
+ * The current release comes from the pod template, or from the status if the StatefulSet is missing. Adopted volumes
+ * keep the release that is `recorded` on their claims.
  */
 export function desiredEtcdRelease(
   cluster: EtcdCluster,

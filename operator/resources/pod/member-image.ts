@@ -2,8 +2,8 @@ import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { Platform } from "../platform.ts";
 
 /**
- * The image that a cluster's members run: the operator's own unless the spec names another repository, release or
- * digest. A digest is exact, so the tag is left out beside it.
+ * Returns the image that a cluster's members run. It is the operator's own image, unless the spec sets another
+ * repository, version or digest. A digest identifies the image exactly, so the tag is omitted if a digest is set.
  */
 export function memberImage(
   { image, version }: Pick<EtcdClusterSpec, "image" | "version">,
@@ -16,18 +16,22 @@ export function memberImage(
   return `${repository}:${version ?? operatorImage.tag ?? platform.version}`;
 }
 
-/** Images that may have been built before there was a port for health. */
+/** Matches the versions whose images may predate the health port. */
 const UP_TO_0_1_0 = /^0\.(?:0\.|1\.0(?:-|$))/;
 
 /**
- * Whether that image is known to have the port for health; an older one would refuse the flag. A digest alone does not tell. The
- * operator's own release has no say in it: its upgrade restarts no member whose image is pinned.
+ * Checks whether the members' image is known to support the health port. An older image would reject the flag, and a
+ * digest alone does not reveal the version. The result is independent of the operator's own version, so that an
+ * operator upgrade restarts no member whose image is pinned.
  */
 export function hasHealthPort({ image, version }: Pick<EtcdClusterSpec, "image" | "version">): boolean {
   return version === undefined ? image.digest === undefined : !UP_TO_0_1_0.test(version);
 }
 
-/** A colon in the last part of the path begins a tag; one before it belongs to the registry's port. */
+/**
+ * Splits an image reference into repository and tag. A colon in the last path segment starts the tag, while an earlier
+ * colon belongs to the registry's port.
+ */
 function parseImage(image: string): { readonly repository: string; readonly tag: string | undefined } {
   const [name = ""] = image.split("@");
   const colon = name.lastIndexOf(":");

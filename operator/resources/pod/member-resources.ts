@@ -1,7 +1,9 @@
 import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { Quantities, Resources } from "../kubernetes-objects.ts";
 
-/** The requests and limits that a cluster's spec, or a store's `jobs`, gives a container; undefined if it gives none. */
+/**
+ * Returns a container's requests and limits from a cluster's spec or a store's `jobs`, or undefined if none are set.
+ */
 export function memberResources({ resources }: Pick<EtcdClusterSpec, "resources">): Resources | undefined {
   if (!resources) return undefined;
   const { requests, limits } = resources;
@@ -11,7 +13,9 @@ export function memberResources({ resources }: Pick<EtcdClusterSpec, "resources"
   };
 }
 
-/** Quantities as text, as the API server stores them: a number would look like a change at every comparison. */
+/**
+ * Converts quantities to strings, as the API server stores them. A number would appear as a change in every comparison.
+ */
 function stringifyQuantities(quantities: Readonly<Record<string, number | string>>): Quantities {
   return Object.fromEntries(Object.entries(quantities).map(([name, quantity]) => [name, String(quantity)]));
 }

@@ -5,13 +5,16 @@ import type { Affinity, PodSpec, TopologySpread } from "../kubernetes-objects.ts
 const NODE_LABEL = "kubernetes.io/hostname";
 const ZONE_LABEL = "topology.kubernetes.io/zone";
 
-/** What a pod says about where it runs. */
+/** The scheduling fields of a pod's spec. */
 export type Placement = Pick<
   PodSpec,
   "affinity" | "topologySpreadConstraints" | "nodeSelector" | "tolerations" | "priorityClassName"
 >;
 
-/** Where a cluster's members run: on different nodes and in different zones as far as there are any, unless told otherwise. */
+/**
+ * Returns the scheduling fields for a cluster's members. By default, the members are spread across nodes and zones
+ * where possible.
+ */
 export function memberPlacement(cluster: string, scheduling: EtcdClusterSpec["scheduling"]): Placement {
   const affinity = antiAffinity(cluster, scheduling.podAntiAffinity);
   const spread = topologySpread(cluster, scheduling.topologySpread);
@@ -23,7 +26,7 @@ export function memberPlacement(cluster: string, scheduling: EtcdClusterSpec["sc
   };
 }
 
-/** Which nodes a pod of the cluster may use at all, whatever it is for. */
+/** Returns the node constraints that apply to every pod of the cluster, whether it is a member or a Job. */
 export function nodeConstraints(scheduling: EtcdClusterSpec["scheduling"]): Placement {
   const { nodeAffinity, nodeSelector, tolerations, priorityClassName } = scheduling;
   return {

@@ -5,7 +5,9 @@ import type { Labels, PodTemplate } from "../kubernetes-objects.ts";
 type Metadata = PodTemplate["metadata"];
 type Spec = Pick<EtcdClusterTemplate, "podMetadata">;
 
-/** A pod's metadata with `spec.podMetadata` added. The operator's own labels and annotations win. */
+/**
+ * Returns a pod's metadata with `spec.podMetadata` added. The operator's own labels and annotations take precedence.
+ */
 export function withPodMetadata(operatorMetadata: Metadata, spec: Spec | undefined): Metadata {
   const { labels, annotations } = userMetadata(spec) ?? {};
   return {
@@ -16,7 +18,7 @@ export function withPodMetadata(operatorMetadata: Metadata, spec: Spec | undefin
   };
 }
 
-/** The entries of `spec.podMetadata` that reach a pod; undefined if there are none. */
+/** Returns the entries of `spec.podMetadata` that are applied to a pod, or undefined if there are none. */
 export function userMetadata(spec: Spec | undefined): Partial<Metadata> | undefined {
   const labels = withoutReserved(spec?.podMetadata?.labels);
   const annotations = withoutReserved(spec?.podMetadata?.annotations);
@@ -24,7 +26,10 @@ export function userMetadata(spec: Spec | undefined): Partial<Metadata> | undefi
   return { ...(labels && { labels }), ...(annotations && { annotations }) };
 }
 
-/** The operator finds pods by keys of its own group, including keys that it sets only on some pods. */
+/**
+ * Drops the keys of the operator's API group. The operator finds pods by such keys, including keys that it sets only on
+ * some pods.
+ */
 function withoutReserved(entries: Labels = {}): Labels | undefined {
   const allowed = Object.entries(entries).filter(([key]) => !key.startsWith(`${GROUP}/`));
   return allowed.length === 0 ? undefined : Object.fromEntries(allowed);

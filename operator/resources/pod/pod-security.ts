@@ -1,10 +1,13 @@
 import type { ContainerSecurity, PodSecurity } from "../kubernetes-objects.ts";
 import type { Platform } from "../platform.ts";
 
-/** The user in the image; it owns nothing but its volume. */
+/** The ID of the image's user, which owns only its volume. */
 const USER_ID = 65_532;
 
-/** Tells Kubernetes to run a pod as nobody in particular, as the restricted profile wants it. */
+/**
+ * Returns the security context that runs a pod as an unprivileged user, as the restricted Pod Security Standard
+ * requires.
+ */
 export function podSecurity({ assignsUserIds = false }: Platform): PodSecurity {
   return {
     runAsNonRoot: true,
@@ -15,7 +18,7 @@ export function podSecurity({ assignsUserIds = false }: Platform): PodSecurity {
   };
 }
 
-/** Tells Kubernetes that a container needs no privilege and writes nothing outside its volumes. */
+/** The security context of every container: no privileges, and no writes outside its volumes. */
 export const CONTAINER_SECURITY: ContainerSecurity = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,

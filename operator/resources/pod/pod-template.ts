@@ -29,21 +29,27 @@ import { templateHash } from "../workload/template-hash.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
 
-/** What the spec does not say, and what a template keeps that there is: pods are not restarted because of it. */
+/**
+ * The template settings that do not come directly from the spec. An existing template keeps them, so that they cause no
+ * pod restart.
+ */
 export interface PreservedSettings {
-  /** Half of the wanted volume if nothing is said. */
+  /** Defaults to half of the desired volume size. */
   readonly quota?: Quota;
-  /** Name of the ServiceAccount; that of new clusters if nothing is said. */
+  /** The name of the ServiceAccount. Defaults to the name that new clusters use. */
   readonly account?: string;
-  /** How the members take clients for now; Disabled if nothing is said. */
+  /** The members' TLS mode at the current step. Defaults to Disabled. */
   readonly tlsMode?: TlsMode;
-  /** Shared if nothing is said. */
+  /** Defaults to Shared. */
   readonly layout?: SecretLayout;
-  /** 3.6 if nothing is said. */
+  /** Defaults to 3.6. */
   readonly release?: EtcdRelease;
 }
 
-/** Tells Kubernetes what a member's pod is. It knows nothing of backups: a restore has filled its volume before. */
+/**
+ * Builds the pod template of a member. It contains nothing about backups, because a restore populates the volume before
+ * the pod starts.
+ */
 export function podTemplate(cluster: EtcdCluster, platform: Platform, preserved: PreservedSettings = {}): PodTemplate {
   const spec = podSpec(cluster, platform, preserved);
   const userEntries = userMetadata(cluster.spec);
@@ -65,7 +71,7 @@ function podSpec(cluster: EtcdCluster, platform: Platform, preserved: PreservedS
     serviceAccountName: account ?? memberObjectName(metadata.name),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    // Time for a leader to hand over and for the last batch to reach the disk.
+    // Allows a leader to transfer leadership, and the last batch to be written to disk.
     terminationGracePeriodSeconds: 30,
     securityContext: podSecurity(platform),
     ...memberPlacement(metadata.name, spec.scheduling),
@@ -93,7 +99,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       { name: "metrics", containerPort: PORTS.metrics, protocol: "TCP" },
       ...(hasHealthPort(spec) ? [{ name: "health", containerPort: PORTS.health, protocol: "TCP" } as const] : []),
     ],
-    // A kubelet has no certificate.
+    // The probes use a port without TLS, because the kubelet has no client certificate.
     ...probes(hasHealthPort(spec) ? "health" : fallbackProbePort),
     ...(resources && { resources }),
     securityContext: CONTAINER_SECURITY,
@@ -128,12 +134,15 @@ function memberCommand(
   ];
 }
 
-/** Whether a member's pod is for the data of that life. */
+/** Checks whether a member's pod was created for the given incarnation. */
 export function belongsToIncarnation(pod: PodWithCommands, incarnation: string): boolean {
   return podIncarnations(pod).includes(incarnation);
 }
 
-/** Whether a member's pod is of that EtcdCluster, whatever data it is for, and not of one that had the name before. */
+/**
+ * Checks whether a member's pod belongs to any incarnation of this EtcdCluster, and not to an earlier cluster of the
+ * same name.
+ */
 export function belongsToCluster(pod: PodWithCommands, clusterUid: string): boolean {
   return podIncarnations(pod).some((incarnation) => isIncarnationOf(clusterUid, incarnation));
 }
@@ -151,8 +160,9 @@ const POD_ENV: readonly EnvVar[] = [
 ];
 
 /**
- * Readiness takes a member out of the client Service within seconds. Liveness ends a process only after a minute without
- * any answer: a restart heals neither a slow disk nor a lost quorum, and costs an election.
+ * Returns a member's probes. The readiness probe removes a member from the client Service within seconds. The liveness
+ * probe restarts the process only after a minute without a response, because a restart fixes neither a slow disk nor a
+ * lost quorum, and can cause an election.
  */
 function probes(port: string): Pick<Container, "startupProbe" | "livenessProbe" | "readinessProbe"> {
   const probe = (path: string, periodSeconds: number, failureThreshold: number): Probe => ({

@@ -2,20 +2,25 @@ import { durationMs } from "../../types/schema/duration.ts";
 import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import { quantityValue } from "../../types/schema/quantity.ts";
 
-/** Largest quota that is chosen without being asked for: etcd's own advice. */
+/** The upper limit of the default quota, as etcd recommends. */
 const DEFAULT_QUOTA_MAX_BYTES = 8 * 2 ** 30;
-/** A member that receives a snapshot holds the old data and the new for a while. */
+/**
+ * The default quota as a share of the volume. A member that receives a snapshot briefly holds both the old and the new
+ * data.
+ */
 const DEFAULT_QUOTA_SHARE = 0.5;
 
 const QUOTA_FLAG = "--quota-backend-bytes=";
 
 /**
- * What decides about the quota of a cluster whose spec names none. `keptBytes`: pods run with that one, and only because a
- * volume has grown none is restarted. `diskBytes`: the size that the volumes have got, whatever is wanted.
+ * The source of the quota if the spec sets none.
+ * - `preservedBytes` is the quota that the pods already run with. It is preserved, so that a volume expansion alone
+ *   restarts no pod.
+ * - `diskBytes` is the actual size of the volumes, regardless of the desired size.
  */
 export type Quota = { readonly preservedBytes: number } | { readonly diskBytes: number };
 
-/** What `spec.server` says, as flags of the server. Their order is fixed: another order would be another pod template. */
+/** Converts `spec.server` to server flags. Their order must not change, because that would change the pod template. */
 export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage">, quota?: Quota): readonly string[] {
   const { server } = spec;
   const { autoCompaction, extraArgs = [], snapshotCount } = server;
@@ -34,7 +39,10 @@ export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage"
   ];
 }
 
-/** The size of the data at which writes are refused: as the spec has it, else half of the volume and at most 8 GiB. */
+/**
+ * Returns the database size at which writes are rejected. It is the spec's quota if that is set, and otherwise the
+ * preserved quota. Without either, it is half of the volume, up to 8 GiB.
+ */
 export function quotaBytes({ server, storage }: Pick<EtcdClusterSpec, "server" | "storage">, quota?: Quota): number {
   const configuredBytes = server.quotaBackendBytes === undefined ? undefined : quantityValue(server.quotaBackendBytes);
   if (configuredBytes !== undefined) return Math.floor(configuredBytes);
@@ -43,7 +51,7 @@ export function quotaBytes({ server, storage }: Pick<EtcdClusterSpec, "server" |
   return Math.floor(Math.min(size * DEFAULT_QUOTA_SHARE, DEFAULT_QUOTA_MAX_BYTES));
 }
 
-/** The quota that a server was started with, from its command; undefined if it has none. */
+/** Returns the quota in a server's command, or undefined if the command sets none. */
 export function quotaFromCommand(command: readonly string[]): number | undefined {
   const flag = command.find((argument) => argument.startsWith(QUOTA_FLAG));
   return flag === undefined ? undefined : Number(flag.slice(QUOTA_FLAG.length));

@@ -27,14 +27,15 @@ import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
-/** A snapshot to begin with, and the store that it is in. */
+/** A snapshot to restore, and the store that holds it. */
 export interface RestoreSource extends StoredSnapshot {
   readonly store: EtcdBackupStore;
 }
 
 /**
- * Tells Kubernetes to fill the volume of a cluster's first member with a snapshot, before there is a pod of that member. So
- * no member ever knows the store: it may go, and its Secret with it, as soon as the Job is done.
+ * Builds the Job that restores a snapshot to the volume of a cluster's first member, before that member's pod exists.
+ * The members therefore never access the store, and the store and its Secret can be deleted as soon as the Job has
+ * finished.
  */
 export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform: Platform): Job {
   const { name } = cluster.metadata;
@@ -52,7 +53,7 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     metadata: { ...ownedMetadata(cluster, restoreJobName(name)), labels },
     spec: {
       ...jobLimits(),
-      // Another image may be too old to notice that it has stalled.
+      // A different image may be too old to detect its own stall.
       ...(pod.containers.some(({ image }) => image !== platform.image) && { activeDeadlineSeconds: DEADLINE_SECONDS }),
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(source.store) } }, cluster.spec),
@@ -63,10 +64,12 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
 }
 
 /**
- * Its node may become the volume's, and then the member's: it is one that may have the member, and has the room that the
- * member asks for. The members' image makes the data, which it has to read afterwards. Whoever may restore into a cluster
- * chooses that image, so it never gets at the store: the operator's own fetches the snapshot. A ServiceAccount is the whole
- * pod's, so where the store needs one, the operator's image does both.
+ * Builds the pod of a restore. The volume, and later the member, may become bound to this pod's node. The pod therefore
+ * has the member's node constraints and resource requests.
+ *
+ * The members' image writes the data, because it must read the data afterwards. Any user who may restore into a cluster
+ * can choose that image, so it never gets access to the store: the operator's own image fetches the snapshot. A
+ * ServiceAccount applies to the whole pod, so if the store needs one, the operator's image runs both steps.
  */
 export function restorePod(
   cluster: Pick<EtcdCluster, "metadata" | "spec" | "status">,

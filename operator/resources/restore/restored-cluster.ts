@@ -5,12 +5,12 @@ import { ANNOTATIONS, FIELD_MANAGER, LABELS } from "../../types/names.ts";
 import type { StoredSnapshot } from "../jobs/backup-commands.ts";
 import type { Labels } from "../kubernetes-objects.ts";
 
-/** The snapshot that the source of a restore turned out to be. */
+/** The snapshot that the source of a restore resolved to. */
 export interface ResolvedSnapshot extends StoredSnapshot {
   readonly storeRef: { readonly name: string };
 }
 
-/** An EtcdCluster as a restore makes it. */
+/** An EtcdCluster that a restore creates. */
 export interface RestoredCluster {
   readonly apiVersion: typeof API_VERSION;
   readonly kind: "EtcdCluster";
@@ -24,9 +24,9 @@ export interface RestoredCluster {
 }
 
 /**
- * The cluster that a restore asks for. It has no owner: it stays when the EtcdRestore is deleted. It is to be created,
- * never applied over a cluster of that name; the annotation tells a restore that was interrupted its own cluster from
- * somebody else's.
+ * Builds the EtcdCluster of a restore. It has no owner, so it remains when the EtcdRestore is deleted. The caller must
+ * create it, and never apply it over an existing cluster of the same name. The annotation lets an interrupted restore
+ * distinguish its own cluster from any other.
  */
 export function restoredCluster({ metadata, spec }: EtcdRestore, snapshot: ResolvedSnapshot): RestoredCluster {
   const { storeRef, key, sha256 } = snapshot;

@@ -12,29 +12,32 @@ import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from ".
 import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
-/** With the pauses between them about an hour: so long a store that does not answer is waited for. */
+/** With the backoff between them, these retries wait about an hour for a store that does not respond. */
 const RETRIES = 13;
-/** Its result is in the restore's status long before. */
+/** How long a finished Job is kept. Its result is recorded in the restore's status much earlier. */
 const TTL_SECONDS = 3600;
-/** A finished pod keeps the claims that it names from being deleted. */
+/** A shorter TTL, because a finished pod blocks the deletion of the claims that it references. */
 const TTL_WITH_CLAIM_SECONDS = 30;
 
-/** What is to be found out before a restore begins. */
+/** A task that inspects the store before a restore begins. */
 export type SourceTask =
-  /** The newest backup of a cluster. */
+  /** Finds the newest backup of a cluster. */
   | { readonly purpose: "find" }
-  /** Whether a snapshot is there and intact, and whether one node can use both the store and the claim that will get the data. */
+  /** Checks that a snapshot exists and is intact, and that one node can use both the store and the target claim. */
   | ({ readonly purpose: "check"; readonly claimName?: string } & StoredSnapshot);
 
-/** What a Job of a restore's source works on. */
+/** The inputs of a Job that inspects the source of a restore. */
 export interface SourceJobInputs {
   readonly task: SourceTask;
   readonly store: EtcdBackupStore;
-  /** Of the cluster that is to get the data: the Job runs where its members may run. */
+  /** The spec of the target cluster. The Job runs on the nodes that its members may run on. */
   readonly cluster: Pick<EtcdClusterTemplate, "image" | "scheduling" | "podMetadata">;
 }
 
-/** Tells Kubernetes to look into the store of a restore: only Jobs have its keys. */
+/**
+ * Builds the Job that inspects the store of a restore. The operator cannot do that itself, because only Jobs have the
+ * store's credentials.
+ */
 export function sourceJob(restore: EtcdRestore, { task, store, cluster }: SourceJobInputs, platform: Platform): Job {
   const { name, namespace, uid } = restore.metadata;
   const { clusterName } = restore.spec;

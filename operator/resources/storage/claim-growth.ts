@@ -6,20 +6,23 @@ import type { ExistingClaim } from "./member-claim.ts";
 import { renewalCause } from "./volume-renewal.ts";
 import { desiredVolumeSize } from "./volume-size.ts";
 
-/** The part of a claim that says how large it is to be. */
+/** The fields of a claim that hold its requested size and its capacity. */
 export interface ClaimSize extends ExistingClaim {
   readonly status?: { readonly phase?: string; readonly capacity?: Readonly<Record<string, string>> };
 }
 
-/** A merge patch that asks for a larger volume. */
+/** A merge patch that requests a larger volume. */
 export interface ClaimGrowth {
   readonly spec: { readonly resources: { readonly requests: { readonly storage: string } } };
 }
 
 /**
- * What to change in a claim that is smaller than the spec wants; undefined if it is not. A StatefulSet's claim template
- * cannot change, so claims grow one by one, also those of members that come later. A volume that is large enough is left
- * alone. An unfinished expansion to a size that the spec has since lowered gets the lower size.
+ * Returns the patch for a claim that is smaller than the desired size, or undefined if no change is needed. A
+ * StatefulSet's claim template is immutable, so the operator expands each claim individually, including those of
+ * members that are added later.
+ *
+ * A volume that is large enough is left unchanged. If the spec lowers the size during an unfinished expansion, the
+ * patch requests the lower size.
  */
 export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth | undefined {
   // The API server expands only bound claims.

@@ -5,16 +5,16 @@ import type { EtcdRelease } from "../pod/etcd-release.ts";
 const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"];
 const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
 
-/** What a cluster records on its claims, because they outlive every other object. */
+/** The settings that the operator records on a cluster's claims, because the claims outlive every other object. */
 export interface ClaimRecord {
   /** Undefined if no claim has a record. */
   readonly tlsMode: TlsMode | undefined;
   readonly authorityDigest: string | undefined;
   readonly release: EtcdRelease | undefined;
-  /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
+  /** Whether the members get a NetworkPolicy when the spec does not configure one. */
   readonly isRestricted: boolean | undefined;
   readonly autoGrowSize: string | undefined;
-  /** Names of the in-place restores that have completed on the data. */
+  /** The names of the in-place restores that have completed on the data. */
   readonly restores: readonly string[];
 }
 
@@ -28,7 +28,9 @@ export interface RecordPatch {
   readonly metadata: { readonly annotations: Readonly<Record<string, string>> };
 }
 
-/** Merges the records of several claims. If they disagree, the strictest setting and the newest release count. */
+/**
+ * Merges the records of several claims. If they disagree, the strictest setting and the newest release take precedence.
+ */
 export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
   const annotationValues = (key: string): readonly string[] =>
     claims.flatMap((claim) => claim.metadata.annotations?.[key] ?? []);
@@ -47,7 +49,7 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
   };
 }
 
-/** The patch that writes the record on a claim; undefined if the claim has it already. */
+/** Returns the patch that writes the record to a claim, or undefined if the claim is up to date. */
 export function recordPatch(
   { tlsMode, authorityDigest, release, isRestricted, autoGrowSize, restores }: ClaimRecord,
   { metadata }: AnnotatedClaim,

@@ -5,10 +5,10 @@ import type { Claim, ClaimTemplate } from "../kubernetes-objects.ts";
 import { templateHash } from "../workload/template-hash.ts";
 import { renewsVolumes, desiredVolumeSize } from "./volume-size.ts";
 
-/** Name of the volume and of the claim template that holds a member's data. */
+/** The name of the volume and of the claim template for a member's data. */
 export const DATA_VOLUME = "data";
 
-/** The parts of a claim that follow `spec.storage`. */
+/** The settings of a claim that are derived from `spec.storage`. */
 export interface ClaimSettings {
   readonly size: string;
   readonly className?: string | undefined;
@@ -29,7 +29,7 @@ export interface ExistingClaim {
   };
 }
 
-/** The settings that a new claim should have. */
+/** Returns the settings that a new claim should have. */
 export function desiredClaimSettings(cluster: EtcdCluster): ClaimSettings {
   const { storageClassName: className, generation = 0 } = cluster.spec.storage;
   const size = desiredVolumeSize(cluster);
@@ -41,7 +41,7 @@ export function desiredClaimSettings(cluster: EtcdCluster): ClaimSettings {
   };
 }
 
-/** The settings that a claim or a claim template has. */
+/** Returns the settings of an existing claim or claim template. */
 export function claimSettings({ metadata, spec }: ExistingClaim): ClaimSettings {
   return {
     size: spec?.resources?.requests?.["storage"] ?? "0",
@@ -51,7 +51,7 @@ export function claimSettings({ metadata, spec }: ExistingClaim): ClaimSettings 
   };
 }
 
-/** What the StatefulSet makes a member's claim from. */
+/** Builds the template from which the StatefulSet creates a member's claim. */
 export function claimTemplate(
   { metadata: { name, uid } }: EtcdCluster,
   { size, className, generation, fingerprint }: ClaimSettings,
@@ -78,8 +78,8 @@ export function claimTemplate(
 }
 
 /**
- * A member's claim as the StatefulSet would make it, for a volume that is filled before its pod is there. The StatefulSet
- * takes a claim of that name for its own.
+ * Builds a member's claim as the StatefulSet would create it, for a volume that is populated before its pod exists. The
+ * StatefulSet uses an existing claim of that name.
  */
 export function memberClaim(cluster: EtcdCluster, ordinal: number): Claim {
   const { metadata, ...template } = claimTemplate(cluster, desiredClaimSettings(cluster));

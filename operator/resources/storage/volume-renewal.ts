@@ -4,7 +4,7 @@ import { quantityValue } from "../../types/schema/quantity.ts";
 import { claimSettings, desiredClaimSettings, type ExistingClaim } from "./member-claim.ts";
 import { largestVolumeSize, renewsVolumes } from "./volume-size.ts";
 
-/** Why a claim has to be replaced, in words. Undefined if it can stay. */
+/** Returns the human-readable reason why a claim must be replaced, or undefined if it can stay. */
 export function renewalCause(cluster: EtcdCluster, claim: ExistingClaim): string | undefined {
   if (isRenewalRequested(claim)) return `it has the annotation ${ANNOTATIONS.renew}`;
   if (!renewsVolumes(cluster)) return undefined;
@@ -16,12 +16,14 @@ export function renewalCause(cluster: EtcdCluster, claim: ExistingClaim): string
   return desired.className !== undefined && isOtherClass ? `its StorageClass is not ${desired.className}` : undefined;
 }
 
-/** Whether a claim requests more than the spec allows. The granted capacity does not count. */
+/** Checks whether a claim requests more than the spec allows. The granted capacity does not count. */
 function isTooLarge(cluster: EtcdCluster, claim: ExistingClaim): boolean {
   return (quantityValue(claimSettings(claim).size) ?? 0) > (quantityValue(largestVolumeSize(cluster)) ?? Infinity);
 }
 
-/** Whether a new member must not start on this claim, because it was made for settings that have changed since. */
+/**
+ * Checks whether a claim was created for settings that have since changed. A new member must not start on such a claim.
+ */
 export function isSuperseded(cluster: EtcdCluster, claim: ExistingClaim): boolean {
   const { fingerprint } = claimSettings(claim);
   if (fingerprint === undefined) return renewalCause(cluster, claim) !== undefined;
@@ -29,8 +31,8 @@ export function isSuperseded(cluster: EtcdCluster, claim: ExistingClaim): boolea
 }
 
 /**
- * Whether the StatefulSet has to be replaced, because its immutable claim template would make the wrong claims. An
- * increased `storage.size` alone replaces nothing: the operator expands each new claim instead.
+ * Checks whether the StatefulSet must be replaced, because its immutable claim template would create the wrong claims.
+ * An increased `storage.size` alone does not require that: the operator expands each new claim instead.
  */
 export function isTemplateOutdated(
   cluster: EtcdCluster,
@@ -44,7 +46,7 @@ export function isTemplateOutdated(
   return followsSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(desired.size) ?? 0)) >= 1;
 }
 
-/** Whether a claim has the annotation that asks for a new volume. */
+/** Checks whether a claim has the annotation that requests a new volume. */
 export function isRenewalRequested({ metadata }: ExistingClaim): boolean {
   return metadata?.annotations?.[ANNOTATIONS.renew] === "true";
 }

@@ -3,12 +3,15 @@ import { quantityValue } from "../../types/schema/quantity.ts";
 
 const toBytes = (size: string): number => quantityValue(size) ?? 0;
 
-/** Whether the operator replaces the volumes that do not match `spec.storage`. */
+/** Checks whether the operator replaces the volumes that do not match `spec.storage`. */
 export function renewsVolumes({ spec }: EtcdCluster): boolean {
   return spec.storage.renewal === "Automatic";
 }
 
-/** The size that every member's volume should have: `spec.storage.size`, or what `autoGrow` has made of it. */
+/**
+ * Returns the size that every member's volume should have: `spec.storage.size`, or the larger size that `autoGrow` has
+ * reached.
+ */
 export function desiredVolumeSize(cluster: EtcdCluster): string {
   const [requested, grown] = [String(cluster.spec.storage.size), cluster.status?.autoGrowSize];
   if (grown === undefined || toBytes(grown) <= toBytes(requested)) return requested;
@@ -16,15 +19,16 @@ export function desiredVolumeSize(cluster: EtcdCluster): string {
   return renewsVolumes(cluster) && toBytes(grown) > toBytes(largest) ? largest : grown;
 }
 
-/** The largest size that the spec allows: `storage.size`, or `autoGrow.limit` if that is more. */
+/** Returns the largest size that the spec allows: `storage.size`, or `autoGrow.limit` if that is larger. */
 export function largestVolumeSize({ spec: { storage } }: EtcdCluster): string {
   const [size, limit] = [String(storage.size), String(storage.autoGrow?.limit ?? 0)];
   return toBytes(limit) > toBytes(size) ? limit : size;
 }
 
 /**
- * The quota of a cluster that uses `autoGrow` or has used it, and undefined for any other. It is half of the volumes,
- * without the default's upper limit. It falls only when the volumes are replaced by smaller ones.
+ * Returns the quota of a cluster that uses or has used `autoGrow`, and undefined for any other cluster or if the spec
+ * sets a quota. The quota is half of the volume size, without the upper limit of the default quota. It decreases only
+ * when the volumes are replaced by smaller ones.
  */
 export function grownQuotaBytes(cluster: EtcdCluster, diskBytes: number, currentBytes = 0): number | undefined {
   const { spec, status } = cluster;
@@ -33,7 +37,10 @@ export function grownQuotaBytes(cluster: EtcdCluster, diskBytes: number, current
   return Math.max(Math.min(currentBytes, quotaCeilingBytes(cluster, diskBytes)), Math.floor(diskBytes / 2));
 }
 
-/** The most that a default quota may keep. It falls as soon as a renewal has made the first smaller volume. */
+/**
+ * Returns the upper bound for a preserved default quota. The bound drops as soon as a renewal has created the first
+ * smaller volume.
+ */
 export function quotaCeilingBytes(cluster: EtcdCluster, diskBytes: number): number {
   if (!renewsVolumes(cluster)) return Infinity;
   return Math.floor(Math.max(diskBytes, toBytes(desiredVolumeSize(cluster))) / 2);

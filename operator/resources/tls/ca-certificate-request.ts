@@ -3,7 +3,7 @@ import { issuedCAName, LABELS } from "../../types/names.ts";
 import type { OwnedObjectMeta } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
-/** A Certificate of cert-manager, as far as the operator writes it. */
+/** The fields of a cert-manager Certificate that the operator writes. */
 export interface CACertificateRequest {
   readonly metadata: OwnedObjectMeta;
   readonly spec: {
@@ -17,12 +17,15 @@ export interface CACertificateRequest {
   };
 }
 
-/** Five years. cert-manager renews after two thirds, which leaves more than the year that a change of authority takes. */
+/**
+ * Five years. cert-manager renews after two thirds of the duration, which leaves more than the year that a CA rotation
+ * takes.
+ */
 const DURATION = "43800h0m0s";
 
 /**
- * What `spec.tls.issuerRef` is asked for: an authority of the cluster's own. With single certificates of a shared issuer, anybody
- * who may use that issuer could be root here.
+ * Builds the Certificate that requests a dedicated CA for the cluster from `spec.tls.issuerRef`. If a shared issuer
+ * signed the individual certificates instead, any user of that issuer could authenticate as root.
  */
 export function caCertificateRequest(cluster: EtcdCluster): CACertificateRequest | undefined {
   const { metadata, spec } = cluster;
@@ -32,7 +35,8 @@ export function caCertificateRequest(cluster: EtcdCluster): CACertificateRequest
     metadata: ownedMetadata(cluster, name),
     spec: {
       isCA: true,
-      // A later cluster of the same name must not inherit the authority, and with it the former one's clients.
+      // A later cluster of the same name must not inherit the CA, because it would then trust the former cluster's
+      // clients.
       commonName: `Kvorum ${metadata.uid}`,
       duration: DURATION,
       privateKey: { algorithm: "ECDSA", size: 256, rotationPolicy: "Always" },
@@ -43,7 +47,9 @@ export function caCertificateRequest(cluster: EtcdCluster): CACertificateRequest
   };
 }
 
-/** Whether cert-manager has filled a Secret for this very request, by the annotations that it leaves. */
+/**
+ * Checks whether cert-manager has populated a Secret for exactly this request, based on the annotations that it sets.
+ */
 export function isIssuedFor(
   { spec }: CACertificateRequest,
   annotations: Readonly<Record<string, string>> = {},

@@ -12,42 +12,48 @@ import type { CertificatePurpose } from "../../types/names.ts";
 import { MEMBER_NAME_PREFIX, ROOT_USER } from "../../types/user/user-names.ts";
 import type { MemberSecrets } from "./member-secrets.ts";
 
-/** A Secret with a certificate, as it should be: what it is for and whom it names. */
+/** The desired state of a Secret with a certificate: its purpose, its subject and its hosts. */
 export interface DesiredCertificate {
   readonly purpose: CertificatePurpose;
   readonly secret: string;
-  /** Of the member whose own it is. */
+  /** The member's ordinal, if the certificate belongs to a single member. */
   readonly ordinal?: number;
-  /** With authentication on, a client is the user of this name. */
+  /** If authentication is enabled, a client with this certificate is authenticated as the user of this name. */
   readonly commonName: string;
-  /** The name is not written as a common name, so the certificate is no login. */
+  /** If true, the name is not written as the common name, so the certificate authenticates no user. */
   readonly isAnonymous?: boolean;
-  /** Names and addresses of whoever shows it; none for one who only calls. */
+  /** The DNS names and IP addresses of the server that presents the certificate. Empty for a client certificate. */
   readonly hosts: readonly string[];
-  /** The user's Secret that it is copied from; undefined: the operator makes it. */
+  /** The user-provided Secret that the certificate is copied from. Undefined if the operator issues the certificate. */
   readonly providedSecret?: string;
-  /** What the Secret tells beside the certificate. */
+  /** Additional entries of the Secret, such as the endpoints. */
   readonly extraData: Readonly<Record<string, string>>;
 }
 
-/** The distinguished name in a certificate. */
+/** Returns the distinguished name of a certificate. */
 export function certificateSubject({ commonName, isAnonymous = false }: DesiredCertificate): string {
   return `${isAnonymous ? "OU" : "CN"}=${commonName}`;
 }
 
-/** The domain of a Kubernetes cluster that was given no other. */
+/** The default DNS domain of a Kubernetes cluster. */
 const CLUSTER_DOMAIN = "cluster.local";
 
 function memberCommonName(cluster: string): string {
   return `${MEMBER_NAME_PREFIX}${cluster}`;
 }
 
-/** Whom members let in at their peer ports, by the names in certificates: an application's is of the same authority. */
+/**
+ * Returns the common names that members accept on their peer ports. Checking the CA is not enough, because it also
+ * signs the certificates of applications.
+ */
 export function allowedPeerNames(cluster: string): readonly string[] {
   return [memberCommonName(cluster), ROOT_USER];
 }
 
-/** All certificates of a cluster, the authority's first. `outsideHosts`: where clients outside of Kubernetes reach the members. */
+/**
+ * Returns all certificates of a cluster, with the CA first. `outsideHosts` are the hosts at which clients outside
+ * Kubernetes reach the members.
+ */
 export function clusterCertificates(
   cluster: EtcdCluster,
   outsideHosts: readonly string[] = [],
@@ -67,7 +73,8 @@ export function clusterCertificates(
     extraData: {},
     ...overrides,
   });
-  // All have one common name: it is the role that opens peer ports, and members that run know no other. The hosts say who it is.
+  // All members share one common name. It grants access to the peer ports, and running members accept no other name for
+  // a member. The hosts identify the individual member.
   const memberCertificate = (secret: string, pod: string): DesiredCertificate =>
     buildCertificate("Members", memberCommonName(name), {
       secret,
@@ -81,7 +88,8 @@ export function clusterCertificates(
       ordinal,
     })),
     buildCertificate("Operator", ROOT_USER),
-    // Only the role root gets a snapshot. The user root is in all data with authentication on, also where no quorum could add another.
+    // Taking a snapshot requires the role root. The user root always exists if authentication is enabled, even when
+    // there is no quorum to add another user.
     buildCertificate("Backup", ROOT_USER),
     buildCertificate("Connection", `client of ${name}`, {
       extraData: { endpoints: clientUrl(cluster.metadata, true) },
@@ -92,7 +100,10 @@ export function clusterCertificates(
     : certificates;
 }
 
-/** Of the members' hosts only those are asked for by which the operator, Jobs, peers and applications call them. */
+/**
+ * Returns the user-provided variant of a certificate, or none if the spec names no Secret for it. The members'
+ * certificate must have only the hosts that the operator, Jobs, peers and applications connect to.
+ */
 function asProvided(cluster: EtcdCluster, certificate: DesiredCertificate): readonly DesiredCertificate[] {
   const providedSecret = providedSecretName(cluster, certificate.purpose);
   if (providedSecret === undefined) return [];
@@ -107,7 +118,10 @@ function asProvided(cluster: EtcdCluster, certificate: DesiredCertificate): read
   return [{ ...certificate, providedSecret, hosts: certificate.purpose === "Members" ? hosts : [] }];
 }
 
-/** Under these a client may reach a member: the Service, its own name, a port that is forwarded, and what the spec names. */
+/**
+ * Returns the hosts at which a client may reach a member: the Service, the member's own DNS name, localhost for port
+ * forwarding, and the names in the spec.
+ */
 function memberHosts({ metadata, spec }: EtcdCluster, pod: string, domain: string): readonly string[] {
   const service = `${clientServiceName(metadata.name)}.${metadata.namespace}`;
   const podHost = `${pod}.${peerHostSuffix(metadata)}`;

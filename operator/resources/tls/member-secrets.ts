@@ -1,46 +1,50 @@
 import { MAX_REPLICAS } from "../../types/cluster/etcd-cluster-spec.ts";
 
-/** Where members have their certificates from: one Secret for all of them, or one for each. */
+/** How the members' certificates are stored: in one shared Secret, or in one Secret per member. */
 export type SecretLayout = "Shared" | "PerMember";
 
 /** Every ordinal that a member can have. */
 export const ORDINALS: readonly number[] = Array.from({ length: MAX_REPLICAS }, (_, ordinal) => ordinal);
 
-/** Which Secrets the members of a cluster need. */
+/** The Secrets that the members of a cluster need. */
 export interface MemberSecrets {
   readonly hasShared: boolean;
-  /** Those that have one of their own. */
+  /** The ordinals of the members that have their own Secret. */
   readonly ordinals: readonly number[];
 }
 
-/** What decides about them. */
+/** The state that determines the layout of the members' Secrets. */
 export interface LayoutState {
-  /** Undefined: there is none, or it has no TLS. */
+  /** The layout of the current pod template. Undefined if there is no template, or if it has no TLS. */
   readonly template: SecretLayout | undefined;
-  /** Whether there is the shared Secret and no StatefulSet: one that is made anew need not wait for the others. */
+  /**
+   * Whether the shared Secret exists and the StatefulSet does not. A re-created StatefulSet can then use the shared
+   * Secret instead of waiting for the per-member ones.
+   */
   readonly canFallBack: boolean;
-  /** Of the pods that have TLS. */
+  /** The layouts of the pods that have TLS. */
   readonly pods: readonly SecretLayout[];
-  /** Whether the operator can sign certificates that everybody takes who takes the shared one. */
+  /** Whether the operator can sign certificates that are trusted by every client that trusts the shared certificate. */
   readonly canSign: boolean;
-  /** How many ordinals are in use or wanted. */
+  /** The number of ordinals that are in use or desired. */
   readonly size: number;
 }
 
 /**
- * What pods are to mount in the end. There is no way back: a certificate that is brought later is copied for each member, since
- * no rollout could begin while the operator has the new one and the members have not.
+ * Returns the layout that the pods should eventually mount. A cluster never returns from PerMember to Shared. If the
+ * user provides a certificate later, the operator copies it for each member, because no rollout could start while the
+ * operator has the new certificate and the members do not.
  */
 export function desiredSecretLayout({ template, canSign }: LayoutState): SecretLayout {
   return template === "PerMember" || canSign ? "PerMember" : "Shared";
 }
 
-/** What pods mount until that is there. */
+/** Returns the layout that the pods mount until the Secrets of the desired layout exist. */
 export function interimLayout({ template, canFallBack }: LayoutState): SecretLayout | undefined {
   return canFallBack ? "Shared" : template;
 }
 
-/** The Secrets of these layouts. */
+/** Returns the Secrets that these layouts need. */
 export function secretsForLayouts(layouts: readonly (SecretLayout | undefined)[], size: number): MemberSecrets {
   return {
     hasShared: layouts.includes("Shared"),
@@ -48,13 +52,19 @@ export function secretsForLayouts(layouts: readonly (SecretLayout | undefined)[]
   };
 }
 
-/** How many pods of that layout can start without the Secret of that ordinal, or without the shared one. */
+/**
+ * Returns how many pods of this layout can start without the Secret of the given ordinal. An undefined ordinal stands
+ * for the shared Secret.
+ */
 export function podsStartableWithout(layout: SecretLayout, ordinal: number | undefined): number {
   if (layout === "PerMember") return ordinal ?? Infinity;
   return ordinal === undefined ? 0 : Infinity;
 }
 
-/** A Secret is there before the first pod mounts it, and is looked after until the last one has gone. */
+/**
+ * Returns the Secrets that the operator must maintain. A Secret is created before the first pod mounts it, and is
+ * maintained until the last such pod is deleted.
+ */
 export function memberSecrets(state: LayoutState): MemberSecrets {
   return secretsForLayouts([desiredSecretLayout(state), interimLayout(state), ...state.pods], state.size);
 }

@@ -4,14 +4,14 @@ import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { containerCommands, type PodWithCommands } from "../pod/container-commands.ts";
 import type { SecretLayout } from "./member-secrets.ts";
 
-/** Where certificates are mounted in a pod. */
+/** The mount path of the certificates in a pod. */
 export const TLS_FOLDER = "/etc/kvorum/tls";
 
 const MODE_FLAG = "--tls=";
-/** The kubelet puts the pod's name in. */
+/** The kubelet substitutes the pod's name. */
 const PER_MEMBER_FOLDER_FLAG = `--tls-folder=${TLS_FOLDER}/$(POD_NAME)`;
 
-/** What a member is told of it; nothing without TLS. */
+/** Returns a member's TLS flags, or none if TLS is disabled. */
 export function tlsArguments(mode: TlsMode, layout: SecretLayout): readonly string[] {
   if (mode === "Disabled") return [];
   return [
@@ -20,13 +20,13 @@ export function tlsArguments(mode: TlsMode, layout: SecretLayout): readonly stri
   ];
 }
 
-/** Where the member in a pod has its certificate from; undefined without TLS. */
+/** Returns the layout of the Secrets that a pod mounts, or undefined if the pod has no TLS. */
 export function podSecretLayout(pod: PodWithCommands | undefined): SecretLayout | undefined {
   if (podTlsMode(pod) === "Disabled") return undefined;
   return containerCommands(pod).includes(PER_MEMBER_FOLDER_FLAG) ? "PerMember" : "Shared";
 }
 
-/** How the member in a pod takes clients and peers. */
+/** Returns the TLS mode in which a pod's member accepts clients and peers. */
 export function podTlsMode(pod: PodWithCommands | undefined): TlsMode {
   const flags = containerCommands(pod);
   if (flags.includes(`${MODE_FLAG}required`)) return "Required";
@@ -34,38 +34,42 @@ export function podTlsMode(pod: PodWithCommands | undefined): TlsMode {
 }
 
 /**
- * How members are to take clients in the end. Without a word in the spec it stays as it is, for an operator that was upgraded
- * or rolled back must not cut anybody off: the StatefulSet's template says how that is, and the status where somebody has
- * deleted the StatefulSet. A cluster that has neither yet is founded with TLS, unless its address was told without.
- * One that adopts volumes takes the mode that is `recorded` on their claims.
+ * Returns the TLS mode that the members should eventually use. If the spec sets no mode, the cluster keeps its current
+ * one, because an upgrade or rollback of the operator must not disconnect any client. The current mode comes from the
+ * StatefulSet's template, or from the status if the StatefulSet was deleted.
+ *
+ * A cluster that has neither is bootstrapped with TLS, unless its status has already published a plaintext address. A
+ * cluster that adopts volumes uses the mode that is `recorded` on their claims.
  */
 export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recorded?: TlsMode): TlsMode {
   const { spec, status } = cluster;
   const configured = spec.tls?.mode ?? template;
   if (configured !== undefined) return configured;
-  // Before there was a default a status without a mode meant that there was no TLS.
+  // A status without a mode predates the TLS default, and means that TLS is disabled.
   const statusMode = status?.tls?.mode ?? "Disabled";
   if (wasBootstrapped(cluster)) return statusMode;
-  // Without a record, clients of the cluster that left its volumes may have no TLS. With authentication on they have certificates.
+  // Without a record, the clients of the former cluster may not use TLS. If authentication is enabled, they have
+  // certificates.
   if (spec.bootstrap?.adopt !== undefined) return recorded ?? (spec.auth?.enabled === true ? "Required" : "Optional");
   const isAddressPublished = status?.endpoints !== undefined;
   return isAddressPublished && statusMode === "Disabled" ? "Disabled" : "Required";
 }
 
-/** What decides about the next template. */
+/** The state that determines the TLS mode of the next template. */
 export interface TlsModeState {
-  /** Undefined: there is none yet. */
+  /** The mode of the current template. Undefined if there is no template yet. */
   readonly template: TlsMode | undefined;
   readonly pods: readonly TlsMode[];
-  /** Whether there are certificates: a pod would wait for them in vain. */
+  /** Whether the certificates exist. A pod with TLS cannot start without them. */
   readonly hasCertificates: boolean;
-  /** Whether applications have got theirs: before that nobody could follow. */
+  /** Whether the certificate for applications is available. Until then, no client could switch to TLS. */
   readonly isClientCertificateReady: boolean;
 }
 
 /**
- * What the next pods are to do. A client has to find members that take it at any time, and pods restart one by one: so no pod
- * may want TLS while another one has none, and the way from one to the other goes through Optional.
+ * Returns the TLS mode for the next pods. Pods restart one at a time, and a client must always find members that accept
+ * it. No pod may therefore require TLS while another has it disabled, so a change between Disabled and Required passes
+ * through Optional.
  */
 export function nextTlsMode(
   desired: TlsMode,
@@ -78,7 +82,10 @@ export function nextTlsMode(
   return isNewlyRequired && !isClientCertificateReady ? "Optional" : desired;
 }
 
-/** How clients reach all of these; on the way from one mode to the next two of them may run side by side. */
+/**
+ * Returns the mode with which clients can reach all of these pods. During a mode change, pods with two different modes
+ * may run at the same time.
+ */
 export function commonTlsMode(pods: readonly TlsMode[]): TlsMode {
   if (pods.includes("Disabled")) return "Disabled";
   return pods.includes("Required") ? "Required" : "Optional";

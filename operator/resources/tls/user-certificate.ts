@@ -4,7 +4,7 @@ import { clientUrl } from "../../types/names.ts";
 import { userName } from "../../types/user/user-names.ts";
 import type { DesiredCertificate } from "./cluster-certificates.ts";
 
-/** The certificate by which members know a user, in a Secret of the EtcdUser's name. */
+/** Returns the desired client certificate of an EtcdUser. Its Secret has the same name as the EtcdUser. */
 export function userCertificate(
   user: EtcdUser,
   { metadata }: Pick<EtcdCluster, "metadata">,
@@ -14,7 +14,7 @@ export function userCertificate(
     purpose: "Connection",
     secret: user.metadata.name,
     commonName: userName(user),
-    // The JSON gateway refuses a certificate that names a user.
+    // The JSON gateway rejects a certificate that names a user.
     isAnonymous: password !== undefined,
     hosts: [],
     extraData: {

@@ -4,8 +4,8 @@ import type { PodDisruptionBudget } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
 /**
- * Tells Kubernetes to evict a member only while so many pods stay ready; undefined if no budget is wanted. Learners and pods
- * that wait are never ready, so those that are ready are voters.
+ * Builds the budget that allows an eviction only if `minAvailable` pods stay ready, or returns undefined if the spec
+ * disables it. Learners and waiting pods are never ready, so every ready pod is a voter.
  */
 export function podDisruptionBudget(
   cluster: EtcdCluster,
@@ -20,7 +20,7 @@ export function podDisruptionBudget(
     metadata: ownedMetadata(cluster, name),
     spec: {
       minAvailable,
-      // Where nobody has to stay, Kubernetes would let nobody go who is ill.
+      // With minAvailable 0, IfHealthyBudget would block the eviction of every unhealthy pod.
       unhealthyPodEvictionPolicy: minAvailable === 0 ? "AlwaysAllow" : spec.disruption.unhealthyPodEvictionPolicy,
       selector: { matchLabels: memberSelector(metadata.name) },
     },

@@ -4,12 +4,15 @@ interface Annotated {
   readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
 }
 
-/** A StatefulSet, as far as `kubectl rollout restart` goes. */
+/** The fields of a StatefulSet that matter for `kubectl rollout restart`. */
 export interface RestartableSet extends Annotated {
   readonly spec?: { readonly template: Annotated };
 }
 
-/** The request that restarts nothing: it was there before the operator followed such requests. */
+/**
+ * Returns the `restartedAt` value that triggers no restart, because it was set before the operator began to honor such
+ * requests.
+ */
 export function restartBaseline(statefulSet: RestartableSet | undefined): string {
   return (
     statefulSet?.metadata?.annotations?.[ANNOTATIONS.restartBaseline] ??
@@ -18,7 +21,10 @@ export function restartBaseline(statefulSet: RestartableSet | undefined): string
   );
 }
 
-/** Whether `kubectl rollout restart` was run after the pod was created. New pods inherit the annotation from the template. */
+/**
+ * Checks whether `kubectl rollout restart` was run after the pod was created. New pods inherit the annotation from the
+ * template.
+ */
 export function needsRestart(pod: Annotated, statefulSet: RestartableSet | undefined): boolean {
   const requested = restartedAt(statefulSet?.spec?.template);
   return requested !== undefined && requested !== restartBaseline(statefulSet) && requested !== restartedAt(pod);

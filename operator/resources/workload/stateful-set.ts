@@ -8,20 +8,23 @@ import { restartBaseline } from "./restart-request.ts";
 import { templateSource, type RolloutCause } from "./template-source.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
-/** What decides about a StatefulSet beside the cluster's spec. */
+/** The state, other than the cluster's spec, that the StatefulSet depends on. */
 export interface StatefulSetState {
-  /** How many pods there are to be at the moment, which the plan decides step by step. */
+  /** The number of pods at the current step of the plan. */
   readonly replicas: number;
   /** The claim template of the existing StatefulSet, which is immutable. */
   readonly claim?: ClaimSettings;
   readonly preserved?: PreservedSettings;
-  /** Who changed the template last; the spec if nothing is said. */
+  /** The cause of the last template change. Defaults to Spec. */
   readonly cause?: RolloutCause;
   /** See `restartBaseline`. */
   readonly restartBaseline?: string;
 }
 
-/** Tells Kubernetes to keep a cluster's pods and claims by number, and to leave all decisions about them to the operator. */
+/**
+ * Builds the StatefulSet that maintains a cluster's pods and claims by ordinal. It leaves all decisions about them to
+ * the operator.
+ */
 export function statefulSet(cluster: EtcdCluster, platform: Platform, state: StatefulSetState): StatefulSet {
   const { name } = cluster.metadata;
   return {
@@ -38,13 +41,13 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
     spec: {
       replicas: state.replicas,
       serviceName: peerServiceName(name),
-      // One after the other would deadlock: the first is not ready before there is a quorum.
+      // Starting the pods in order would deadlock, because the first pod is not ready until there is a quorum.
       podManagementPolicy: "Parallel",
-      // The operator restarts pods, followers first; Kubernetes would go by number.
+      // The operator restarts the pods itself, followers first. Kubernetes would restart them by ordinal.
       updateStrategy: { type: "OnDelete" },
       revisionHistoryLimit: 2,
-      // The operator deletes claims by itself, after the member is removed. A StatefulSet that is deleted by mistake must
-      // not take the data along, whatever deletionPolicy says about the cluster.
+      // The operator deletes a claim itself, after the member is removed. Deleting the StatefulSet by mistake must not
+      // delete the data, regardless of the cluster's deletionPolicy.
       persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain", whenScaled: "Retain" },
       selector: { matchLabels: memberSelector(name) },
       template: withServingLabel(podTemplate(cluster, platform, state.preserved)),
@@ -53,7 +56,7 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
   };
 }
 
-/** The label is not part of the template's hash, so it restarts no pod. */
+/** Adds the serving label. It is not part of the template's hash, so it restarts no pod. */
 function withServingLabel(template: PodTemplate): PodTemplate {
   const { metadata } = template;
   return { ...template, metadata: { ...metadata, labels: { ...metadata.labels, [LABELS.serving]: "true" } } };

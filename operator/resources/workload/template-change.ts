@@ -10,7 +10,7 @@ import { isFromTemplate } from "./template-hash.ts";
 import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
 import { grownQuotaBytes, quotaCeilingBytes } from "../storage/volume-size.ts";
 
-/** A StatefulSet that there is, as far as its pod template goes. */
+/** The fields of an existing StatefulSet that concern its pod template. */
 export interface ExistingStatefulSet {
   readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
   readonly spec?: {
@@ -24,28 +24,32 @@ export interface ExistingStatefulSet {
   };
 }
 
-/** What is to become of the pod template of a StatefulSet that there is. */
+/** The change that the pod template of an existing StatefulSet needs. */
 export interface TemplateChange {
-  /** Who wants another one: the cluster's spec, or only the operator, which is another one. */
+  /**
+   * The cause of the change: the cluster's spec, or only a change of the operator itself. None if the template is up to
+   * date.
+   */
   readonly cause: "None" | RolloutCause;
-  /** Who wanted the one that there is. */
+  /** The cause of the change that produced the existing template. */
   readonly lastCause: RolloutCause;
   readonly preserved: PreservedSettings;
 }
 
-/** What decides about the template beside the spec. */
+/** The state, other than the spec, that the template depends on. */
 export interface TemplateState {
   readonly diskBytes: number;
-  /** How the next pods take clients: the way to what the spec says has steps. */
+  /** The TLS mode of the next pods. It can differ from the spec, because the mode changes in steps. */
   readonly tlsMode?: TlsMode;
-  /** Where they have their certificates from. */
+  /** The layout of the Secrets that the next pods mount. */
   readonly layout?: SecretLayout;
 }
 
 /**
- * Compares the template with the one that the spec gives now. The ServiceAccount stays. The default quota is not reason enough
- * for another template: it follows the size of the disks (`diskBytes`) when pods are restarted for something else.
- * With `autoGrow`, and for smaller volumes, it follows at once.
+ * Compares the existing template with the one that the current spec produces. The ServiceAccount is always preserved.
+ *
+ * A different default quota alone does not change the template. The quota adjusts to the volume size (`diskBytes`) when
+ * the pods restart for another reason. With `autoGrow`, and for smaller volumes, it adjusts immediately.
  */
 export function templateChange(
   cluster: EtcdCluster,

@@ -2,15 +2,19 @@ import { ANNOTATIONS } from "../../types/names.ts";
 
 const FNV_PRIME = 0x01000193;
 
-/** A short name for the content of a pod template. Not for security: equal content, equal name, is all that it promises. */
+/**
+ * Returns a short hash of a pod template's content. The hash is not cryptographic, and guarantees only that equal
+ * content has an equal hash.
+ */
 export function templateHash(content: unknown): string {
   const text = JSON.stringify(content);
   return [0x811c9dc5, 0x050c5d1f].map((seed) => fnv1a(text, seed)).join("");
 }
 
 /**
- * Whether a pod was made from that template, as far as a restart would change it. It is decided by our own annotation,
- * not by the StatefulSet's revision: a revision changed also when earlier releases took the restore of a founding out.
+ * Checks whether a pod matches the template in everything that a restart would change. Compares the operator's own
+ * annotation and not the StatefulSet's revision, because the revision also changed when earlier releases removed the
+ * bootstrap restore from the template.
  */
 export function isFromTemplate(
   pod: Annotated | undefined,

@@ -3,7 +3,9 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { templateHash } from "./template-hash.ts";
 
-/** Who changed the template of a cluster's pods last: its own spec, or another operator. */
+/**
+ * The cause of the last change to a cluster's pod template: the cluster's own spec, or a change of the operator itself.
+ */
 export type RolloutCause = "Spec" | "Operator";
 
 /** The spec's fields that the hash leaves out. */
@@ -26,15 +28,16 @@ type UnhashedField =
   | "paused";
 
 /**
- * What a pod template was made of, for an annotation: the generation of the spec, and a short name of the parts of it that
- * go into the template.
+ * Returns the annotation value that identifies the inputs of a pod template: the spec's generation, and a hash of the
+ * spec fields that affect the template.
  */
 export function templateSource(
   { metadata: { generation = 0 }, spec, status }: EtcdCluster,
   tlsMode: TlsMode = "Disabled",
 ): string {
   const { image, version, server, resources, scheduling, ...optional } = hashedFields(spec);
-  // Another life is another wish, too, and so is each step of the way to TLS: no upgrade has to wait for it.
+  // A new incarnation and each step of a TLS mode change count as spec changes too, so they are not queued with
+  // operator upgrades.
   const transitions = [
     ...(status?.life === undefined ? [] : [status.life]),
     ...(tlsMode === "Disabled" ? [] : [tlsMode]),
@@ -45,8 +48,9 @@ export function templateSource(
 }
 
 /**
- * Whether a template was made of what the spec says now. The same generation is the same spec, also where a newer
- * definition of the kind fills in more defaults; another one may differ in what no template knows, such as its replicas.
+ * Checks whether a template was built from the current spec. An equal generation means an equal spec, even if a newer
+ * CRD fills in more defaults. A different generation also matches if only fields outside the template have changed,
+ * such as `replicas`.
  */
 export function matchesTemplateSource(cluster: EtcdCluster, source: string, tlsMode?: TlsMode): boolean {
   const [generation, specHash] = templateSource(cluster, tlsMode).split("/");

@@ -27,7 +27,9 @@ export const ARCHIVE = {
   },
 } as const satisfies Schema;
 
-/** How many untimed spans the status lists. With more, `recoverableFrom` moves past the oldest ones. */
+/**
+ * The maximum number of untimed spans in the status. If there are more, `recoverableFrom` moves past the oldest ones.
+ */
 export const MAX_UNTIMED_SPANS = 32;
 
 /** `EtcdBackupSchedule.status.archive`. */
@@ -111,15 +113,15 @@ export const FROM_ARCHIVE = {
 export type ArchiveStatus = FromSchema<typeof ARCHIVE_STATUS>;
 export type ArchiveTarget = FromSchema<typeof FROM_ARCHIVE>;
 
-/** What an archiver reports on its port, at `/state`. */
+/** The state that an archiver serves at `/state`. */
 export interface ArchiverState {
   readonly archive: ArchiveStatus;
-  /** Set while the archive needs a backup out of turn: why. */
+  /** The reason why the archive needs an unscheduled backup. Set only while it needs one. */
   readonly backupCause?: string;
-  /** Set if no window reaches the last archived revision, so that new writes cannot be restored. */
+  /** Set if no restorable window reaches the last archived revision, which means that new writes cannot be restored. */
   readonly isInterrupted?: boolean;
-  /** Why the archive lacks the revisions in `lastGap`. */
+  /** The reason why the archive lacks the revisions in `lastGap`. */
   readonly gapCause?: string;
-  /** Why the archiver cannot read the cluster or write to the store. */
+  /** The reason why the archiver cannot read the cluster or write to the store. */
   readonly problem?: { readonly reason: string; readonly message: string };
 }

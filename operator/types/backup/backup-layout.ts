@@ -1,6 +1,6 @@
 /**
- * Where a backup lies within its store: one folder a backup, below the life of the cluster that it is of. A cluster that
- * is made anew under an old name has another uid, so it never meets the backups of its predecessor.
+ * The location of a backup within its store. Each backup has its own folder under the UID of its cluster. A cluster
+ * that is re-created under the same name has a different UID, so its backups never mix with those of its predecessor.
  */
 export interface BackupLocation {
   readonly namespace: string;
@@ -9,21 +9,27 @@ export interface BackupLocation {
   readonly backup: string;
 }
 
-/** Takes the place of the cluster's UID for a backup from the archive, whose key is fixed before a Job finds the cluster. */
+/**
+ * Replaces the cluster UID in the key of a backup from the archive, because that key is fixed before a Job finds the
+ * cluster.
+ */
 export const FROM_ARCHIVE_FOLDER = "from-archive";
 
-/** Takes the place of the cluster's UID for a backup of an external etcd. */
+/** Replaces the cluster UID in the key of a backup of an external etcd. */
 export const EXTERNAL_FOLDER = "external";
 
 const SNAPSHOT_FILE = "snapshot.db";
 const MANIFEST_FILE = "manifest.json";
 
-/** `<namespace>/<cluster>/<cluster uid>/<backup>/snapshot.db`: what `etcdctl snapshot save` would have written. */
+/**
+ * Returns the key of a backup's snapshot: `<namespace>/<cluster>/<cluster uid>/<backup>/snapshot.db`. The snapshot has
+ * the format that `etcdctl snapshot save` writes.
+ */
 export function snapshotKey({ namespace, cluster, clusterUid, backup }: BackupLocation): string {
   return [namespace, cluster, clusterUid, backup, SNAPSHOT_FILE].join("/");
 }
 
-/** The inverse; undefined for any other key. */
+/** Parses a key from `snapshotKey`. Returns undefined for any other key. */
 export function parseSnapshotKey(key: string): BackupLocation | undefined {
   const [namespace = "", cluster = "", clusterUid = "", backup = "", file, ...extraSegments] = key.split("/");
   const isComplete = [namespace, cluster, clusterUid, backup].every((segment) => segment !== "");
@@ -31,19 +37,23 @@ export function parseSnapshotKey(key: string): BackupLocation | undefined {
   return { namespace, cluster, clusterUid, backup };
 }
 
-/** Where the manifest of a snapshot is: beside it. A file that somebody else put there has none. */
+/**
+ * Returns the key of a snapshot's manifest, which is in the same folder. A snapshot that Kvorum did not store has no
+ * manifest.
+ */
 export function manifestKey(snapshot: string): string {
   return [...snapshot.split("/").slice(0, -1), MANIFEST_FILE].join("/");
 }
 
-/** The key of the snapshot in the same folder as a file. */
+/** Returns the key of the snapshot in the same folder as the given key. */
 export function siblingSnapshotKey(key: string): string {
   return [...key.split("/").slice(0, -1), SNAPSHOT_FILE].join("/");
 }
 
 /**
- * Where a snapshot lies in a folder that hands it from one container to the next: under its key, but for what leads nowhere or out of
- * the folder in a path, which buckets take.
+ * Returns the relative path of a snapshot in the folder that passes it from one container to the next. The path is the
+ * snapshot's key without empty, `.` and `..` segments. Buckets accept those in a key, but in a file path they are
+ * redundant or escape the folder.
  */
 export function fetchedSnapshotPath(key: string): string {
   const segments = key.split("/").filter((segment) => segment !== "" && segment !== "." && segment !== "..");

@@ -12,10 +12,10 @@ import { LAST_REHEARSAL, REHEARSAL, REHEARSAL_STATUS } from "./rehearsal-schema.
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { counter, text, time } from "../schema/status-fields.ts";
 
-/** Longest name of a schedule: its backups add `-` and fourteen digits of the time. */
+/** The maximum length of a schedule's name. The names of its backups append `-` and a 14-digit timestamp. */
 export const SCHEDULE_NAME_MAX = 41;
 
-/** Most entries of `status.retained`. */
+/** The maximum number of entries in `status.retained`. */
 export const RETAINED_MAX = 256;
 
 const RETENTION = {
@@ -166,22 +166,25 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
   },
 } as const satisfies Schema;
 
-/** When to back up, defaults filled in. */
+/** The spec of an EtcdBackupSchedule, with defaults applied. */
 export type EtcdBackupScheduleSpec = FromSchema<typeof ETCD_BACKUP_SCHEDULE_SPEC>;
 
-/** When to back up, as a user writes it. */
+/** The spec of an EtcdBackupSchedule as a user writes it, before defaults are applied. */
 export type EtcdBackupScheduleSpecInput = InputOf<typeof ETCD_BACKUP_SCHEDULE_SPEC>;
 
-/** What the schedule did. */
+/** The observed state of an EtcdBackupSchedule. */
 export type EtcdBackupScheduleStatus = FromSchema<typeof ETCD_BACKUP_SCHEDULE_STATUS>;
 
 /** A schedule of backups. */
 export type EtcdBackupSchedule = CustomResource<"EtcdBackupSchedule", EtcdBackupScheduleSpec, EtcdBackupScheduleStatus>;
 
-/** The conditions of a schedule: Ready is False while it cannot begin backups, or the last one failed. Archiving needs `spec.archive`, and Restorable needs `spec.rehearsal`. */
+/**
+ * The condition types of a schedule. Ready is False while the schedule cannot start backups, or if the last backup
+ * failed. Archiving requires `spec.archive`, and Restorable requires `spec.rehearsal`.
+ */
 export type BackupScheduleConditionType = "Ready" | "Archiving" | "Restorable";
 
-/** The kind as the API server learns it. */
+/** The definition from which the EtcdBackupSchedule CRD is generated. */
 export const ETCD_BACKUP_SCHEDULE: KindDefinition = {
   kind: "EtcdBackupSchedule",
   plural: "etcdbackupschedules",

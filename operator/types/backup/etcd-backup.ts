@@ -9,7 +9,10 @@ import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { counter, text, time } from "../schema/status-fields.ts";
 
-/** Longest name of a backup: its Jobs add `-` and a word of at most six letters, and a Job's name is a label. */
+/**
+ * The maximum length of a backup's name. The names of its Jobs append `-` and up to six letters, and a Job's name must
+ * fit into a label value.
+ */
 export const BACKUP_NAME_MAX = 56;
 
 /** `EtcdBackup.spec`. */
@@ -111,22 +114,22 @@ export const ETCD_BACKUP_STATUS = {
   },
 } as const satisfies Schema;
 
-/** What to back up, defaults filled in. */
+/** The spec of an EtcdBackup, with defaults applied. */
 export type EtcdBackupSpec = FromSchema<typeof ETCD_BACKUP_SPEC>;
 
-/** What to back up, as a user writes it. */
+/** The spec of an EtcdBackup as a user writes it, before defaults are applied. */
 export type EtcdBackupSpecInput = InputOf<typeof ETCD_BACKUP_SPEC>;
 
-/** What was backed up. */
+/** The observed state of an EtcdBackup. */
 export type EtcdBackupStatus = FromSchema<typeof ETCD_BACKUP_STATUS>;
 
 /** One backup of a cluster. */
 export type EtcdBackup = CustomResource<"EtcdBackup", EtcdBackupSpec, EtcdBackupStatus>;
 
-/** The conditions of a backup. */
+/** The condition types of a backup. */
 export type BackupConditionType = "Complete" | "Failed" | "Verified";
 
-/** The kind as the API server learns it. */
+/** The definition from which the EtcdBackup CRD is generated. */
 export const ETCD_BACKUP: KindDefinition = {
   kind: "EtcdBackup",
   plural: "etcdbackups",

@@ -8,7 +8,7 @@ const LABEL_RULE = "The Secret needs the label kvorum.io/external-etcd=true.";
 
 const SKIPS_VERIFICATION = "(has(self.insecureSkipTLSVerify) && self.insecureSkipTLSVerify)";
 
-/** How to reach an etcd that the operator does not run. */
+/** The fields that describe how to connect to an etcd that the operator does not run. */
 export const EXTERNAL_PROPERTIES = {
   endpoints: {
     type: "array",

@@ -1,17 +1,21 @@
 import type { HexId } from "../hex-id.ts";
 
-/** What we write; a higher number means that a newer release wrote it. */
+/** The manifest format that this release writes. A manifest with a higher number was written by a newer release. */
 export const MANIFEST_FORMAT = 1;
 
-/** What `endpoint` begins with if the snapshot was read from the volume of a member that did not run. */
+/** The prefix of `endpoint` if the snapshot was read from the volume of a stopped member. */
 export const VOLUME_SCHEME = "file://";
 
-/** The `endpoint` of a snapshot that was rebuilt from the archive. With this scheme, no release takes it for the latest backup. */
+/**
+ * The `endpoint` of a snapshot that was rebuilt from the archive. Because of its scheme, no release selects such a
+ * snapshot as the latest backup.
+ */
 export const ARCHIVE_ENDPOINT = `${VOLUME_SCHEME}archive`;
 
 /**
- * What is known of a backup, as JSON beside its snapshot. It is written last, after the stored snapshot was read back and
- * found intact: a backup without a manifest does not exist. What it says of the data comes from the data.
+ * The metadata of a backup, stored as JSON next to its snapshot. It is written last, after the stored snapshot has been
+ * read back and verified, so a backup without a manifest does not count as existing. The fields that describe the data
+ * are read from the snapshot itself.
  */
 export interface Manifest {
   readonly formatVersion: typeof MANIFEST_FORMAT;
@@ -19,22 +23,22 @@ export interface Manifest {
   readonly clusterName: string;
   readonly clusterUID: string;
   readonly backupName: string;
-  /** UID of the EtcdBackup; the first releases did not write it. */
+  /** The UID of the EtcdBackup. Manifests of the first releases lack it. */
   readonly backupUID?: string;
   readonly clusterID: HexId;
   /** The member that the snapshot was taken from. */
   readonly memberID: HexId;
   readonly endpoint: string;
-  /** Of a volume: why the last writes of its member may be missing. */
+  /** For a backup of a volume, the reason why the member's last writes may be missing. */
   readonly logTrouble?: string;
-  /** Of a rebuilt snapshot: what it was made from, and what it lacks. */
+  /** For a rebuilt snapshot, a description of its sources and of the data that it lacks. */
   readonly note?: string;
   readonly revision: number;
   /** -1 if the store was never compacted. */
   readonly compactRevision: number;
-  /** At the revision, with that compaction: compare with `etcdctl endpoint hashkv`. */
+  /** The hash at `revision` and `compactRevision`, comparable with the output of `etcdctl endpoint hashkv`. */
   readonly hashKV: number;
-  /** As `etcdutl snapshot status` prints it. */
+  /** The hash that `etcdutl snapshot status` prints. */
   readonly statusHash: number;
   /** The revision of the users and roles. Manifests of earlier releases lack it. */
   readonly authRevision?: number;
@@ -42,28 +46,28 @@ export interface Manifest {
   readonly raftIndex: number;
   readonly storageVersion: string;
   readonly etcdVersion: string;
-  /** Kvorum's release; empty if etcd itself was backed up, or a volume. */
+  /** The Kvorum version. Empty for a backup of etcd itself or of a volume. */
   readonly serverVersion: string;
-  /** Within the store, as a restore takes it. */
+  /** The snapshot's key within the store, in the form that a restore accepts. */
   readonly key: string;
   readonly sizeBytes: number;
-  /** The age recipient that the stored file is encrypted for; absent if it is not. */
+  /** The age recipient that the stored file is encrypted for. Absent if the file is not encrypted. */
   readonly encryptedFor?: string;
-  /** Of the whole stored file, as sha256sum prints it: nobody needs a key to see that it is intact. */
+  /** The checksum of the whole stored file, as sha256sum prints it. Verifying it requires no decryption key. */
   readonly sha256: string;
   readonly parts: number;
-  /** RFC 3339: when the snapshot was asked for, when it was stored, when it had been read back. */
+  /** The times, in RFC 3339, at which the snapshot was requested, stored and read back. */
   readonly startedAt: string;
   readonly completedAt: string;
   readonly verifiedAt: string;
 }
 
-/** The text of a manifest: JSON, for people too. */
+/** Serializes a manifest as indented, human-readable JSON. */
 export function formatManifest(manifest: Manifest): string {
   return `${JSON.stringify(manifest, undefined, 2)}\n`;
 }
 
-/** A manifest, or why the text is none. */
+/** A parsed manifest, or the reason why the text is not a valid manifest. */
 export type ParsedManifest =
   { readonly kind: "Manifest"; readonly manifest: Manifest } | { readonly kind: "Foreign"; readonly reason: string };
 
@@ -96,7 +100,7 @@ const INTEGER_FIELDS = [
   "sizeBytes",
   "parts",
 ] as const;
-// A field of one of the lists and not of the type, or the reverse, does not compile.
+// Compilation fails if a field is in one of the lists but not in the type, or the reverse.
 type ListedField =
   | (
       typeof STRING_FIELDS | typeof OPTIONAL_STRING_FIELDS | typeof INTEGER_FIELDS | typeof OPTIONAL_INTEGER_FIELDS
@@ -109,7 +113,7 @@ const areAllFieldsListed: [Exclude<keyof Manifest, ListedField>, Exclude<ListedF
   ? true
   : never = true;
 
-/** Reads a manifest; further fields are left out. */
+/** Parses a manifest. Unknown fields are dropped. */
 export function parseManifest(text: string): ParsedManifest {
   const value = areAllFieldsListed && parseJsonObject(text);
   if (!value) return foreignManifest("it is not a JSON object");

@@ -2,10 +2,13 @@ import type { FromSchema, Schema } from "../schema/schema.ts";
 
 const LABEL_KEY = { type: "string", minLength: 1, maxLength: 317 } as const;
 const LABEL_VALUE = { type: "string", maxLength: 63 } as const;
-/** Bounds what the rule for each may cost the API server. */
+/** Limits the cost to the API server of the validation rule that runs on each peer. */
 const MAX_PEERS = 32;
 
-/** Kubernetes' own selector in full: a part of it that is not known here would be dropped, and select more than was meant. */
+/**
+ * The complete Kubernetes label selector. The API server drops any field that this schema omits, so a partial schema
+ * could select more than the user intended.
+ */
 const LABEL_SELECTOR = {
   type: "object",
   "x-kubernetes-map-type": "atomic",
@@ -44,7 +47,7 @@ const LABEL_SELECTOR = {
   },
 } as const satisfies Schema;
 
-/** A NetworkPolicyPeer, as Kubernetes has it. */
+/** A Kubernetes NetworkPolicyPeer. */
 const PEER = {
   type: "object",
   properties: {
@@ -82,7 +85,7 @@ const PEER = {
   ],
 } as const satisfies Schema;
 
-/** `spec.access`: who may reach the members over the network. */
+/** The schema of `spec.access`, which controls network access to the members. */
 export const ACCESS = {
   type: "object",
   description: "Network access to the members. Requires a network plugin that enforces NetworkPolicies.",
@@ -113,5 +116,5 @@ export const ACCESS = {
   },
 } as const satisfies Schema;
 
-/** Somebody who may reach a port. */
+/** A source of traffic that may connect to a port. */
 export type AccessPeer = FromSchema<typeof PEER>;

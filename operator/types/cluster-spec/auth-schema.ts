@@ -1,6 +1,6 @@
 import type { Rule, Schema } from "../schema/schema.ts";
 
-/** `spec.auth`. */
+/** The schema of `spec.auth`. */
 export const AUTH = {
   type: "object",
   description:
@@ -16,8 +16,10 @@ export const AUTH = {
 } as const satisfies Schema;
 
 /**
- * Without a certificate the operator could not look after the members any more. A new cluster has TLS without a word; one that
- * has none is told so in its status, which a rule about the spec cannot ask.
+ * Authentication requires TLS, because the operator needs a client certificate to keep managing the members.
+ *
+ * The rule accepts an unset `tls.mode`, because a new cluster has TLS by default. A rule on the spec cannot read the
+ * status, so for an existing cluster without TLS the operator reports the problem in the status instead.
  */
 export const AUTH_REQUIRES_TLS_RULE: Rule = {
   rule: "!has(self.auth) || !self.auth.enabled || !has(self.tls) || !has(self.tls.mode) || self.tls.mode == 'Required'",

@@ -1,6 +1,6 @@
 import type { Schema } from "../schema/schema.ts";
 
-/** `spec.image`: what the members run. */
+/** The schema of `spec.image`, the members' container image. */
 export const IMAGE = {
   type: "object",
   description: "The members' container image. Defaults to the operator's image.",

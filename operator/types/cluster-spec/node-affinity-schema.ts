@@ -40,7 +40,7 @@ const TERM = {
   },
 } as const satisfies Schema;
 
-/** `spec.scheduling.nodeAffinity`, in the form that a pod has. */
+/** The schema of `spec.scheduling.nodeAffinity`, which has the same structure as a pod's node affinity. */
 export const NODE_AFFINITY = {
   type: "object",
   description: "Node affinity of the members and of the cluster's Jobs, as in a pod's spec.affinity.nodeAffinity.",

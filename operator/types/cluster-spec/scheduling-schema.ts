@@ -54,7 +54,7 @@ const TOPOLOGY_SPREAD = {
   },
 } as const satisfies Schema;
 
-/** `spec.scheduling`: where the pods run. */
+/** The schema of `spec.scheduling`, which controls where the pods run. */
 export const SCHEDULING = {
   type: "object",
   description: "Scheduling constraints for the pods.",
@@ -110,7 +110,7 @@ const RESOURCE_LIST = {
   })),
 } as const satisfies Schema;
 
-/** `spec.resources`: what a member's container asks for and may use. */
+/** The schema of `spec.resources`: the resource requests and limits of a member's container. */
 export const RESOURCES = {
   type: "object",
   description: "Resource requests and limits of each member's container.",

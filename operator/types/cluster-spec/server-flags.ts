@@ -1,6 +1,6 @@
 import type { Schema } from "../schema/schema.ts";
 
-/** Flags of the server that have a field in the spec, and that field. */
+/** The server flags that have their own field in the spec, mapped to that field. */
 const SPEC_FIELD_BY_FLAG = {
   "heartbeat-interval": "spec.server.heartbeatInterval",
   "election-timeout": "spec.server.electionTimeout",
@@ -10,7 +10,10 @@ const SPEC_FIELD_BY_FLAG = {
   "auto-compaction-retention": "spec.server.autoCompaction.retention",
 } as const;
 
-/** Flags that only the operator may set: who a member is, where it listens and stores, how it joins, how safe it is. */
+/**
+ * The flags that only the operator may set. They control a member's identity, listeners, storage, bootstrap and safety
+ * checks.
+ */
 const OPERATOR_FLAGS = [
   "name",
   "data-dir",
@@ -31,10 +34,10 @@ const OPERATOR_FLAGS = [
   "unsafe-no-fsync",
 ] as const;
 
-/** Beginnings of flags that only the operator may set: other ways to find members, and TLS. */
+/** The prefixes of further flags that only the operator may set, such as those for discovery and TLS. */
 const OPERATOR_FLAG_PREFIXES = ["discovery", "peer-", "client-", "tls-", "force-new-cluster-"] as const;
 
-/** More flags of TLS, which a later version of this API turns on as a whole. */
+/** Further TLS flags. TLS is configured as a whole through `spec.tls`, and not through individual flags. */
 const TLS_FLAGS = ["cert-file", "key-file", "trusted-ca-file", "auto-tls", "self-signed-cert-validity"] as const;
 
 const managedFlagList = [...OPERATOR_FLAGS, ...TLS_FLAGS].map((flag) => `'${flag}'`).join(", ");
@@ -43,7 +46,7 @@ const fieldMapEntries = Object.entries(SPEC_FIELD_BY_FLAG)
   .map(([flag, field]) => `'${flag}': '${field}'`)
   .join(", ");
 
-/** `spec.server.extraArgs`: whatever else the server can be told. */
+/** The schema of `spec.server.extraArgs`, which passes any other flags to the server. */
 export const EXTRA_ARGS = {
   type: "array",
   description: "Additional server flags that have no field in this spec. See docs/server/flags.md.",

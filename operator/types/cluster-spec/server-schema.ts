@@ -39,7 +39,7 @@ const AUTO_COMPACTION = {
 const isDuration = (field: string): string => `self.${field}.matches('${DURATION_PATTERN}')`;
 const fiveTimes = (value: string): string => Array.from({ length: 5 }, () => value).join(" + ");
 
-/** `spec.server`: how the server runs. */
+/** The schema of `spec.server`, the server's settings. */
 export const SERVER = {
   type: "object",
   description: "Server settings.",
@@ -99,7 +99,10 @@ export const SERVER = {
 const requestsEtcd36 = (object: string): string =>
   `(has(${object}.spec.server.compatibility) && ${object}.spec.server.compatibility == 'v3.6')`;
 
-/** A member of 3.6 does not start on data of 3.7. Only a change is refused, so the status can always be written. */
+/**
+ * Requires a storage downgrade before a switch to v3.6, because a 3.6 member does not start on 3.7 data. The rule
+ * rejects only a change of the field, so that the status can always be written.
+ */
 export const STORAGE_DOWNGRADE_RULE = {
   rule: `!${requestsEtcd36("self")} || ${requestsEtcd36("oldSelf")} || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'`,
   message:

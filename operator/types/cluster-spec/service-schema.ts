@@ -12,14 +12,17 @@ const EXPOSURE_FIELDS_RULE: Rule = {
   fieldPath: ".type",
 };
 
-/** Kubernetes would refuse it in the Service. */
+/** Rejects a change of `loadBalancerClass`, because Kubernetes would reject the same change on the Service. */
 const IMMUTABLE_CLASS_RULE: Rule = {
   rule: "self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) ? has(oldSelf.loadBalancerClass) && self.loadBalancerClass == oldSelf.loadBalancerClass : !has(oldSelf.loadBalancerClass))",
   message: "loadBalancerClass is immutable while type is LoadBalancer: set type to ClusterIP first",
   fieldPath: ".loadBalancerClass",
 };
 
-/** Whoever reaches members without TLS may read and change everything; that is to be said, not to happen. */
+/**
+ * Requires an explicit TLS mode for an exposed Service. Without TLS, any client that reaches the members can read and
+ * change all data, so that must be a deliberate choice.
+ */
 export const EXPOSURE_TLS_RULE: Rule = {
   rule: "!has(self.service) || self.service.type == 'ClusterIP' || (has(self.tls) && has(self.tls.mode))",
   message:
@@ -27,7 +30,7 @@ export const EXPOSURE_TLS_RULE: Rule = {
   fieldPath: ".service",
 };
 
-/** `spec.service`: the Service NAME-client. */
+/** The schema of `spec.service`, which configures the Service NAME-client. */
 export const SERVICE = {
   type: "object",
   description: "The Service NAME-client, which routes clients to the members that are serving.",

@@ -5,8 +5,11 @@ const hasAutomaticRenewal = (storage: string): string =>
   `(has(${storage}.renewal) && ${storage}.renewal == 'Automatic')`;
 
 /**
- * For the whole object: a size that was asked for and that no volume has got may be taken back. Only a change of the spec is
- * judged, so that a status can always be written. An increase is always accepted, because a volume can be larger than requested.
+ * An object-level rule that keeps `storage.size` from falling below the current volume size. A size increase can be
+ * reverted as long as it has not been granted.
+ *
+ * The rule checks only a change of the spec, so that the status can always be written. An increase is always accepted,
+ * because a volume can be larger than requested.
  */
 export const NO_VOLUME_SHRINK_RULE: Rule = {
   rule: `${hasAutomaticRenewal("self.spec.storage")} || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))`,
@@ -16,11 +19,11 @@ export const NO_VOLUME_SHRINK_RULE: Rule = {
 };
 
 /**
- * For the whole object: smaller volumes must hold the data below 80% of a quota of half their size. The sizes in the status
- * can be a minute old, so the operator checks again.
+ * An object-level rule for shrinking volumes: the data must stay below 80% of the new quota, which is half of the new
+ * size. The sizes in the status can be a minute old, so the operator checks again.
  *
- * The list of one element parses the quantity once. On Kubernetes 1.29, a quantity inside the loop exceeds the cost budget,
- * and so does `max()` on the result of `map`.
+ * The one-element list makes CEL parse the quantity only once. On Kubernetes 1.29, a quantity inside the loop exceeds
+ * the cost budget, and so does `max()` on the result of `map`.
  */
 export const DATA_FITS_RULE: Rule = {
   rule: `!${hasAutomaticRenewal("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))`,
@@ -76,7 +79,7 @@ export const STORAGE = {
   },
   "x-kubernetes-validations": [
     {
-      // The old value counts too, so that a change that set both fields can be reverted at once.
+      // The old value of `renewal` also counts, so that a change that set both fields can be reverted in one step.
       rule: `${hasAutomaticRenewal("self")} || ${hasAutomaticRenewal("oldSelf")} || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')`,
       message:
         "storage.storageClassName is immutable: revert the change, or set storage.renewal to Automatic to replace the volumes",

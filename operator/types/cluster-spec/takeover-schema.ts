@@ -56,7 +56,9 @@ const IS_REQUESTED = "has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOv
 const IS_RUNNING =
   "has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])";
 
-/** Changes that would cut this cluster's members off from the etcd's. */
+/**
+ * Rejects spec changes during a takeover that would disconnect this cluster's members from those of the source etcd.
+ */
 export const TAKE_OVER_IN_PROGRESS_RULE: Rule = {
   rule: `!(${IS_RUNNING}) || (${IS_REQUESTED} && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode != 'Required')`,
   message:
@@ -66,7 +68,7 @@ export const TAKE_OVER_IN_PROGRESS_RULE: Rule = {
 export type TakeOverSpec = FromSchema<typeof TAKE_OVER>;
 export type TakeOverStatus = FromSchema<typeof TAKE_OVER_STATUS>;
 
-/** Whether a takeover has begun and not ended. */
+/** Checks whether a takeover is in progress. */
 export function isTakingOver(status: { readonly takeOver?: TakeOverStatus } | undefined): boolean {
   const phase = status?.takeOver?.phase;
   return phase !== undefined && phase !== "Finished" && phase !== "GivenBack";

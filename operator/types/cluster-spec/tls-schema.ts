@@ -6,7 +6,7 @@ const MODE = {
   enum: ["Disabled", "Optional", "Required"],
 } as const satisfies Schema;
 
-/** How members take clients: without TLS, with and without it on one port, or only with it. */
+/** The client connections that members accept: only plaintext, both plaintext and TLS on one port, or only TLS. */
 export type TlsMode = FromSchema<typeof MODE>;
 
 /** `spec.tls`. */
@@ -93,7 +93,7 @@ export const TLS = {
   ],
 } as const satisfies Schema;
 
-/** `status.tls.mode`: the same, of all members now. */
+/** `status.tls.mode`: the mode that is in effect across all members. */
 export const TLS_MODE_STATUS = {
   ...MODE,
   description:

@@ -81,5 +81,8 @@ export const CLUSTER_REASONS = {
 /** The reason of a cluster's condition. */
 export type ClusterReason = keyof typeof CLUSTER_REASONS;
 
-/** The words by which a condition about an expansion says that it delays all restarts. The plugin looks for them. */
+/**
+ * The phrase in the message of a volume expansion condition that indicates that all restarts are delayed. The kubectl
+ * plugin searches for it.
+ */
 export const RESTARTS_DELAYED_TEXT = "and no pod is restarted meanwhile";

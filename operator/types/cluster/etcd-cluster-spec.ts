@@ -12,7 +12,9 @@ import { STORAGE } from "../cluster-spec/storage-schema.ts";
 import { TLS } from "../cluster-spec/tls-schema.ts";
 import { TAKE_OVER } from "../cluster-spec/takeover-schema.ts";
 
-/** Most members of a cluster. Every write waits for more than half of them, so more members only make it slower. */
+/**
+ * The maximum number of members in a cluster. Every write waits for a majority, so more members only make it slower.
+ */
 export const MAX_REPLICAS = 7;
 
 const DISRUPTION = {
@@ -132,7 +134,10 @@ const FINAL_BACKUP_STORE_RULE: Rule = {
   fieldPath: ".deletionPolicy",
 };
 
-/** What a restore may say about the cluster that it makes: everything but what the restore itself decides. */
+/**
+ * The fields that an EtcdRestore may set on the cluster that it creates. It omits the fields that the restore itself
+ * controls.
+ */
 export const ETCD_CLUSTER_TEMPLATE = {
   type: "object",
   properties: {
@@ -225,11 +230,11 @@ export const ETCD_CLUSTER_SPEC = {
   ],
 } as const satisfies Schema;
 
-/** What a cluster should be, defaults filled in. */
+/** The spec of an EtcdCluster, with defaults applied. */
 export type EtcdClusterSpec = FromSchema<typeof ETCD_CLUSTER_SPEC>;
 
-/** What a cluster should be, as a user writes it. */
+/** The spec of an EtcdCluster as a user writes it, before defaults are applied. */
 export type EtcdClusterSpecInput = InputOf<typeof ETCD_CLUSTER_SPEC>;
 
-/** The part of it that a restore takes as a template. */
+/** The subset of the spec that an EtcdRestore accepts as a template. */
 export type EtcdClusterTemplate = FromSchema<typeof ETCD_CLUSTER_TEMPLATE>;

@@ -93,7 +93,7 @@ const MEMBER = {
 export const ETCD_CLUSTER_STATUS = {
   type: "object",
   description: "The observed state of the cluster.",
-  // Before the operator has looked, tools that know nothing of this kind take it for not ready (kstatus).
+  // This default makes generic tools (kstatus) treat the object as not ready until the operator has reconciled it.
   default: { observedGeneration: -1 },
   properties: {
     observedGeneration: counter("The metadata.generation that this status is based on."),
@@ -210,11 +210,11 @@ export const ETCD_CLUSTER_STATUS = {
   ],
 } as const satisfies Schema;
 
-/** What a cluster is. */
+/** The observed state of an EtcdCluster. */
 export type EtcdClusterStatus = FromSchema<typeof ETCD_CLUSTER_STATUS>;
 
-/** The operation in flight, as `status.operation` has it. */
+/** The operation in progress, as recorded in `status.operation`. */
 export type ClusterOperation = FromSchema<typeof OPERATION>;
 
-/** One member, as `status.members` has it. */
+/** One entry of `status.members`. */
 export type MemberStatus = FromSchema<typeof MEMBER>;

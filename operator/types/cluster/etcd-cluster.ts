@@ -12,14 +12,16 @@ import { DATA_FITS_RULE, NO_VOLUME_SHRINK_RULE } from "../cluster-spec/storage-s
 import { TAKE_OVER_IN_PROGRESS_RULE } from "../cluster-spec/takeover-schema.ts";
 
 /**
- * Longest name of a cluster. The StatefulSet controller labels pods with the cluster's name, a dash and a hash of ten
- * characters, and a label has at most 63.
+ * The maximum length of a cluster's name. The StatefulSet controller labels pods with the cluster's name, a dash and a
+ * hash of ten characters, and a label value has at most 63 characters.
  */
 export const CLUSTER_NAME_MAX = 52;
 
 /**
- * Refuses new clusters only: the API server drops the status of what is created, and gives one by default to what is stored.
- * (`optionalOldSelf` needs Kubernetes 1.30.) The volumes of a deleted cluster can be adopted under no other name than its own.
+ * Rejects reserved names for new clusters only. The rule recognizes a new cluster by its missing status: the API server
+ * drops the status on creation, and applies a default status to stored objects. (`optionalOldSelf` would require
+ * Kubernetes 1.30.) Adoption is exempt, because the volumes of a deleted cluster can be adopted only under its original
+ * name.
  */
 const RESERVED_NAME_RULE: Rule = {
   rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))",
@@ -49,7 +51,7 @@ export const CLUSTER_CONDITIONS = {
 /** The type of a cluster's condition. */
 export type ClusterConditionType = keyof typeof CLUSTER_CONDITIONS;
 
-/** The kind as the API server learns it. */
+/** The definition from which the EtcdCluster CRD is generated. */
 export const ETCD_CLUSTER: KindDefinition = {
   kind: "EtcdCluster",
   plural: "etcdclusters",

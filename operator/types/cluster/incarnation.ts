@@ -2,30 +2,40 @@ import type { EtcdCluster } from "./etcd-cluster.ts";
 import { LABELS } from "../names.ts";
 
 /**
- * What the members' volumes belong to: the EtcdCluster's UID, until a restore in place begins another life under the same
- * name. Members start on no volume of another life, so that the former ones can never come back beside the new ones.
+ * Returns the incarnation that the members' volumes belong to, which the API calls `life`. It is the EtcdCluster's UID
+ * until an in-place restore starts a new incarnation under the same name. A member never starts on a volume of another
+ * incarnation, so the former members cannot come back next to the new ones.
  */
 export function incarnationOf({ metadata, status }: Pick<EtcdCluster, "metadata" | "status">): string {
   return status?.life ?? metadata.uid;
 }
 
-/** The life that a restore in place begins. */
+/** Returns the incarnation that an in-place restore starts. */
 export function incarnationAfterRestore(clusterUid: string, restoreUid: string): string {
   return `${clusterUid}.${restoreUid}`;
 }
 
-/** The label that tells the pods of this life from earlier ones. The first life has none. */
+/**
+ * Returns the label that distinguishes the pods of this incarnation from earlier ones. The first incarnation has no
+ * label.
+ */
 export function incarnationLabels({ status }: Pick<EtcdCluster, "status">): Readonly<Record<string, string>> {
-  // Two UIDs are too long for a label.
+  // Use only the second UID, because two UIDs are too long for a label value.
   return status?.life === undefined ? {} : { [LABELS.life]: status.life.slice(status.life.indexOf(".") + 1) };
 }
 
-/** Whether a life is one of that EtcdCluster, now or before: another one may have had its name. */
+/**
+ * Checks whether an incarnation is a current or former one of the EtcdCluster with this UID. It could also belong to an
+ * earlier EtcdCluster of the same name.
+ */
 export function isIncarnationOf(clusterUid: string, incarnation: string): boolean {
   return incarnation === clusterUid || incarnation.startsWith(incarnationAfterRestore(clusterUid, ""));
 }
 
-/** Whether a cluster has data, or had some until a restore in place: there may be clients, which go on as they are. */
+/**
+ * Checks whether a cluster has data, or had data before an in-place restore. Such a cluster may have clients that rely
+ * on its current settings.
+ */
 export function wasBootstrapped({ status }: Pick<EtcdCluster, "status">): boolean {
   return status?.clusterID !== undefined || status?.life !== undefined;
 }

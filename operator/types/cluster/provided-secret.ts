@@ -8,12 +8,15 @@ const FIELD_BY_PURPOSE = {
   Connection: "connection",
 } as const;
 
-/** The name of the Secret in which the user brings that certificate, if the spec has one. */
+/** Returns the name of the Secret with the user-provided certificate for this purpose, if the spec names one. */
 export function providedSecretName({ spec }: EtcdCluster, purpose: CertificatePurpose): string | undefined {
   return purpose === "Authority" ? undefined : spec.tls?.secrets?.[FIELD_BY_PURPOSE[purpose]]?.name;
 }
 
-/** Whether the cluster has such a certificate: with `spec.tls.secrets` it has no authority, and only what is named there. */
+/**
+ * Checks whether the cluster has a certificate for this purpose. With `spec.tls.secrets`, it has no CA and only the
+ * certificates that are named there.
+ */
 export function hasCertificateFor(cluster: EtcdCluster, purpose: CertificatePurpose): boolean {
   return cluster.spec.tls?.secrets === undefined || providedSecretName(cluster, purpose) !== undefined;
 }

@@ -1,6 +1,6 @@
 import type { ClusterReason } from "./condition-reason.ts";
 
-/** The page in `docs/runbooks` for each reason that may need a person. */
+/** The page in `docs/runbooks` for each reason that may need manual intervention. */
 export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   AdoptionBlocked: "adoption-blocked.md",
   BackupFailed: "backup-failed.md",

@@ -1,6 +1,9 @@
 import type { HexId } from "../hex-id.ts";
 
-/** What a member says of itself that answers: one of a cluster, not necessarily a current one, nor of the one in question. */
+/**
+ * The state that a responding member reports. The member may have been removed from its cluster, or may belong to a
+ * different cluster than the expected one.
+ */
 export interface RunningMember {
   readonly kind: "Running";
   readonly memberId: HexId;
@@ -9,13 +12,15 @@ export interface RunningMember {
   /** A number that grows while a learner catches up. */
   readonly progress?: number;
   readonly isLeader: boolean;
-  /** A voter answers a linearizable read; a learner, which may not, knows a leader. */
+  /**
+   * For a voter, whether it serves a linearizable read. A learner cannot serve one, and is healthy if it has a leader.
+   */
   readonly healthy: boolean;
-  /** Kvorum's release; empty if the member does not say, as etcd's own does not. */
+  /** The Kvorum version. Empty if the member does not report one, as is the case for etcd itself. */
   readonly version: string;
-  /** Level of etcd's API. */
+  /** The etcd API version. */
   readonly etcdVersion: string;
-  /** The release of etcd that its data need; a new member has none yet. */
+  /** The etcd version that the member's data requires. A new member has none yet. */
   readonly storageVersion?: string;
   readonly dbSize: number;
   readonly dbSizeInUse: number;
@@ -26,16 +31,22 @@ export interface RunningMember {
   readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
-  /** Clients without TLS at a port that takes both; earlier releases do not say. */
+  /**
+   * The number of plaintext client connections on a port that accepts both TLS and plaintext. Earlier releases do not
+   * report it.
+   */
   readonly plainConnections?: number;
-  /** Alarms and the lack of a leader, in the member's words; why the health check failed comes last. */
+  /**
+   * The errors that the member reports: alarms and the lack of a leader. If the health check failed, its error comes
+   * last.
+   */
   readonly errors: readonly string[];
 }
 
-/** What a member reports for automatic maintenance, beyond etcd's Status response. */
+/** The statistics that a member reports for automatic maintenance, in addition to etcd's Status response. */
 export interface MemberSpace {
   readonly keys: number;
-  /** The older revisions and deletions that a compaction would remove. */
+  /** The number of older revisions and deletions that a compaction would remove. */
   readonly oldRevisions: number;
   readonly indexBytes: number;
   readonly indexLimitBytes: number;

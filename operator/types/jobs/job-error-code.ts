@@ -1,63 +1,63 @@
-/** What Jobs can fail with, and whether another try may end better although nobody changes anything. */
+/** The error codes of Jobs, and for each whether a retry can succeed without manual intervention. */
 const JOB_ERRORS = {
   StoreUnreachable: "Transient",
   StoreRefused: "Permanent",
   StoreInvalid: "Permanent",
   StoreFull: "Permanent",
   StoreFailed: "Transient",
-  /** A Secret or ConfigMap that the store names and that is not there yet. */
+  /** A Secret or ConfigMap that the store references does not exist yet. */
   ReferenceNotFound: "Transient",
   BackupNotFound: "Permanent",
   BackupExists: "Permanent",
   /** An object is in an archive tier of the store, such as Glacier. */
   ObjectArchived: "Permanent",
-  /** In a rehearsal: the archive cannot rebuild the revision that the status offers. */
+  /** In a rehearsal: the archive cannot rebuild the revision that the status reports as restorable. */
   ArchiveBroken: "Permanent",
-  /** The archive cannot give the time or revision that was asked for. */
+  /** The archive does not cover the requested time or revision. */
   TargetNotCovered: "Permanent",
   NoHealthyMember: "Transient",
-  /** A backup that is not what was stored. */
+  /** The backup differs from the data that was stored. */
   Damaged: "Permanent",
-  /** No backup, or one of another kind. */
+  /** The object is not a backup, or is a backup in an unsupported format. */
   Foreign: "Permanent",
-  /** A backup that is encrypted, and no key that opens it. */
+  /** The backup is encrypted, and none of the keys decrypts it. */
   KeyNotFound: "Permanent",
-  /** A volume that holds something already. */
+  /** The target volume already contains data. */
   VolumeOccupied: "Permanent",
-  /** A member's volume that a backup is to read, and that holds no data. */
+  /** The member volume to back up contains no data. */
   VolumeEmpty: "Permanent",
-  /** One whose data are damaged. */
+  /** The member volume to back up contains corrupt data. */
   VolumeUnreadable: "Permanent",
-  /** A disk of the pod that is too small. */
+  /** One of the pod's disks is too small. */
   NoSpace: "Permanent",
   /** In a rehearsal: the members' memory limit is too small for the backup. */
   OutOfMemory: "Permanent",
   /** In a rehearsal: the member does not serve the restored data. */
   MemberFailed: "Permanent",
-  /** An external etcd refuses the credentials. */
+  /** An external etcd rejects the credentials. */
   LoginRefused: "Permanent",
   /** An external etcd's certificate cannot be verified. */
   CertificateRefused: "Permanent",
-  /** The Job has moved no data for a long time. */
+  /** The Job has transferred no data for a long time. */
   Stalled: "Transient",
   InvalidArguments: "Permanent",
   Unexpected: "Transient",
 } as const;
 
-/** Why a Job has failed, as the reason of a condition. */
+/** The cause of a Job's failure, used as the reason of a condition. */
 export type JobErrorCode = keyof typeof JOB_ERRORS;
 
-/** Whether another try may end better although nobody changes anything. */
+/** Checks whether a retry can succeed without manual intervention. */
 export function isTransientJobError(code: JobErrorCode): boolean {
   return JOB_ERRORS[code] === "Transient";
 }
 
-/** Whether a reason is that of a Job which fails again and again until a person changes something. */
+/** Checks whether a reason is a Job error that recurs until an administrator changes something. */
 export function needsManualIntervention(reason: string): boolean {
   return Object.hasOwn(JOB_ERRORS, reason) && !isTransientJobError(reason as JobErrorCode);
 }
 
-/** Whether a backup that has failed with that reason says that nothing can be had of its volume. */
+/** Checks whether a backup's failure reason means that no data can be read from the member's volume. */
 export function isUnreadableReason(reason: string | undefined): boolean {
   return reason === "VolumeEmpty" || reason === "VolumeUnreadable" || reason === "VolumeUnreachable";
 }

@@ -2,7 +2,10 @@ import type { JobErrorCode } from "./job-error-code.ts";
 import type { Manifest } from "../backup/manifest.ts";
 import type { RestoredMarker } from "../restore/restored-marker.ts";
 
-/** What a Job says at its end, for the controller, which reads it from the pod's status and needs no other right. */
+/**
+ * The result that a Job writes to its termination message. The controller reads it from the pod's status, and so needs
+ * no further permissions.
+ */
 export type JobResult =
   | ({
       readonly ok: true;
@@ -18,14 +21,14 @@ export type JobResult =
   | { readonly ok: true; readonly command: "archive-verify"; readonly revision: number }
   | FailedResult;
 
-/** A backup that was restored, has the right hash, and was served by a member. */
+/** The result of a successful rehearsal: the backup was restored, had the expected hash, and was served by a member. */
 export interface RehearsalPassed {
   readonly revision: number;
   readonly readyAt: string;
   readonly warning?: string;
 }
 
-/** A stored snapshot that is intact. */
+/** The result of verifying that a stored snapshot is intact. */
 export interface VerifyResult {
   readonly key: string;
   readonly sizeBytes: number;
@@ -34,7 +37,7 @@ export interface VerifyResult {
   readonly compactRevision: number;
   readonly hashKV: number;
   readonly raftTerm: number;
-  /** Of the cluster that it was taken from; only a backup's manifest knows it. */
+  /** The ID of the cluster that the snapshot was taken from. Set only if the snapshot has a manifest. */
   readonly clusterID?: string;
   readonly verifiedAt: string;
 }
@@ -44,27 +47,27 @@ export interface FoundBackup extends Pick<
   Manifest,
   "key" | "sha256" | "revision" | "clusterID" | "clusterUID" | "completedAt"
 > {
-  /** UIDs of other clusters of that name that have backups in the store, too. */
+  /** The UIDs of other clusters of the same name that also have backups in the store. */
   readonly others: readonly string[];
-  /** Set if the archive continues after the backup: its last revision. */
+  /** The last archived revision. Set only if the archive continues after the backup. */
   readonly archivedRevision?: number;
-  /** The backups that could not be read, and the cause for the newest of them. */
+  /** The number of backups that could not be read, and the cause for the newest of them. */
   readonly skipped?: { readonly count: number; readonly cause: string };
 }
 
-/** `NotSeed` and `Owned`: there was nothing to do in this pod. */
+/** The result of a restore Job. `NotSeed` and `Owned` mean that there was nothing to do in this pod. */
 export type RestoreResult =
   { readonly outcome: "NotSeed" | "Owned" } | ({ readonly outcome: "Restored" } & RestoredMarker);
 
-/** Why a Job failed, and whether another try may help although nobody changes anything. */
+/** The cause of a Job's failure, and whether a retry can succeed without manual intervention. */
 export interface FailedResult {
   readonly ok: false;
   readonly error: { readonly code: JobErrorCode; readonly message: string; readonly retryable: boolean };
 }
 
 /**
- * The result in a container's last words: the last line, for with a pod that was killed they may be its log. Undefined if
- * it left none.
+ * Parses the result in a container's termination message. Reads only the last line, because the message of a killed pod
+ * may be its log. Returns undefined if the message contains no result.
  */
 export function parseJobResult(message: string | undefined): JobResult | undefined {
   const lastLine = message?.trimEnd().split("\n").at(-1) ?? "";

@@ -136,22 +136,22 @@ export const ETCD_RESTORE_STATUS = {
   },
 } as const satisfies Schema;
 
-/** What to restore, defaults filled in. */
+/** The spec of an EtcdRestore, with defaults applied. */
 export type EtcdRestoreSpec = FromSchema<typeof ETCD_RESTORE_SPEC>;
 
-/** What to restore, as a user writes it. */
+/** The spec of an EtcdRestore as a user writes it, before defaults are applied. */
 export type EtcdRestoreSpecInput = InputOf<typeof ETCD_RESTORE_SPEC>;
 
-/** How far the restore is. */
+/** The observed state of an EtcdRestore. */
 export type EtcdRestoreStatus = FromSchema<typeof ETCD_RESTORE_STATUS>;
 
-/** A restore of a snapshot into a new cluster. */
+/** A restore of a snapshot into a new or an existing cluster. */
 export type EtcdRestore = CustomResource<"EtcdRestore", EtcdRestoreSpec, EtcdRestoreStatus>;
 
-/** The conditions of a restore. */
+/** The condition types of a restore. */
 export type RestoreConditionType = "Complete" | "Failed";
 
-/** The kind as the API server learns it. */
+/** The definition from which the EtcdRestore CRD is generated. */
 export const ETCD_RESTORE: KindDefinition = {
   kind: "EtcdRestore",
   plural: "etcdrestores",

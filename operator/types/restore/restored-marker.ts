@@ -1,7 +1,7 @@
-/** What a restore leaves beside the data, for the member that takes them over and for the operator. */
+/** The marker that a restore writes next to the data, for the member that starts on the data and for the operator. */
 export interface RestoredMarker {
   readonly clusterUid: string;
-  /** For sentences: key and store. */
+  /** A description of the backup for messages: its key and its store. */
   readonly backup: string;
   readonly key: string;
   readonly memberName: string;
@@ -13,5 +13,8 @@ export interface RestoredMarker {
   readonly restoredAt: string;
 }
 
-/** An in-place restore raises the revision by this much, as etcd's manual advises: more than is written between a backup and its restore. */
+/**
+ * The amount by which an in-place restore raises the revision, as etcd's documentation recommends. It exceeds the
+ * number of writes between a backup and its restore.
+ */
 export const REVISION_BUMP = 1_000_000_000;

@@ -1,6 +1,6 @@
 import type { Schema } from "./schema.ts";
 
-/** What one value of a cron field looks like, and how the field is called in an error. */
+/** A cron field: its name for error messages, and the pattern of a single value. */
 interface CronField {
   readonly name: string;
   readonly value: string;
@@ -14,7 +14,7 @@ const CRON_FIELDS: readonly CronField[] = [
   { name: "day of week", value: "([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)" },
 ];
 
-/** Abbreviations of whole schedules, as CronJob takes them. */
+/** The predefined schedules that a CronJob accepts. */
 export const CRON_MACROS = ["@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@yearly", "@annually"] as const;
 
 const fieldPattern = ({ value }: CronField): string => {
@@ -23,8 +23,9 @@ const fieldPattern = ({ value }: CronField): string => {
 };
 
 /**
- * A schedule: five fields (minute, hour, day of month, month, day of week) or an abbreviation. Names of months and days
- * are upper case here; rules match them against the schedule in upper case.
+ * The pattern of a schedule: five fields (minute, hour, day of month, month, day of week) or a macro. The names of
+ * months and days are in upper case, because the validation rules convert the schedule to upper case before they match
+ * it.
  */
 export const CRON_PATTERN = `^(${CRON_FIELDS.map(fieldPattern).join(" +")}|${CRON_MACROS.map((name) => name.toUpperCase()).join("|")})$`;
 
@@ -40,7 +41,7 @@ const CRON_SCHEDULE = {
   ],
 } as const satisfies Schema;
 
-/** The schema of a field that holds a schedule. */
+/** Returns the schema of a field that holds a cron schedule. */
 export function cronSchedule(description: string): typeof CRON_SCHEDULE & { readonly description: string } {
   const { type, ...rest } = CRON_SCHEDULE;
   return { type, description, ...rest };

@@ -1,10 +1,10 @@
 import { goDurationMs } from "../../../server/base/go-duration.ts";
 import type { Schema } from "./schema.ts";
 
-/** Go's spelling of a duration without a sign, which is metav1.Duration's: `100ms`, `1m30s`, `720h`. */
+/** The pattern of an unsigned Go duration, as metav1.Duration uses it: `100ms`, `1m30s`, `720h`. */
 export const DURATION_PATTERN = "^([0-9]+([.][0-9]+)?(ms|s|m|h))+$";
 
-/** A field that holds a duration. */
+/** The schema of a field that holds a duration. */
 export const DURATION = {
   type: "string",
   maxLength: 32,
@@ -15,7 +15,7 @@ export const DURATION = {
 
 const DURATION_REGEXP = new RegExp(DURATION_PATTERN);
 
-/** The milliseconds of a duration; undefined for what is none. */
+/** Parses a duration into milliseconds. Returns undefined if the text is not a duration. */
 export function durationMs(text: string): number | undefined {
   return DURATION_REGEXP.test(text) ? goDurationMs(text) : undefined;
 }

@@ -1,6 +1,6 @@
 import type { Rule } from "./schema.ts";
 
-/** Refuses an object whose name would not do for the objects that are named after it. */
+/** Returns a rule that rejects an object whose name would be invalid for the objects that are named after it. */
 export function nameRule(kind: string, maxLength: number, reason: string): Rule {
   const limit = String(maxLength);
   return {

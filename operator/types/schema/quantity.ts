@@ -1,6 +1,6 @@
 import type { Schema } from "./schema.ts";
 
-/** A field that holds a Kubernetes quantity: `10Gi`, `500m`, or a plain number. */
+/** The schema of a field that holds a Kubernetes quantity: `10Gi`, `500m`, or a plain number. */
 export const QUANTITY = {
   "x-kubernetes-int-or-string": true,
   maxLength: 32,
@@ -36,8 +36,8 @@ const FACTORS: Readonly<Record<string, number>> = {
 };
 
 /**
- * The value of a quantity, for instance in bytes; undefined for what is none. Exact as far as a number is: sizes of
- * disks up to 8 PiB, which is more than a cluster's volume ever has.
+ * Returns the numeric value of a quantity, such as a size in bytes, or undefined if the input is not a quantity. A
+ * JavaScript number represents sizes up to 8 PiB exactly, which exceeds any cluster's volume.
  */
 export function quantityValue(quantity: number | string): number | undefined {
   const match = QUANTITY_REGEXP.exec(String(quantity));

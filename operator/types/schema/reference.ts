@@ -1,6 +1,6 @@
 import type { Schema } from "./schema.ts";
 
-/** A reference to another object of the same namespace, by its name. */
+/** The schema of a reference by name to another object in the same namespace. */
 export const NAME_REFERENCE = {
   type: "object",
   required: ["name"],
@@ -20,7 +20,7 @@ export const NAME_REFERENCE = {
   },
 } as const satisfies Schema;
 
-/** A reference with a description of what it points to. */
+/** Returns the schema of a reference, with a description of the referenced object. */
 export function referenceTo<const D extends string>(
   description: D,
 ): typeof NAME_REFERENCE & { readonly description: D } {

@@ -1,14 +1,15 @@
 import type { FromSchema, InputOf, Schema } from "./schema.ts";
 
 /**
- * Fills in a schema's defaults as the API server does: a missing field with a default gets it, then the fields within it
- * get theirs. For objects that never went through an API server: a template, a test, a simulated cluster.
+ * Applies a schema's defaults as the API server does: a missing field gets its default, and then its nested fields get
+ * theirs. Use it for objects that never passed through an API server, such as templates and objects in tests or
+ * simulations.
  */
 export function withDefaults<const S extends Schema>(schema: S, value: InputOf<S>): FromSchema<S> {
   return fillDefaults(schema, value) as FromSchema<S>;
 }
 
-/** The same without types. */
+/** Applies defaults like `withDefaults`, but to an untyped value. */
 export function fillDefaults(schema: Schema, value: unknown): unknown {
   if (Array.isArray(value)) return schema.items ? value.map((item) => fillDefaults(schema.items ?? {}, item)) : value;
   if (typeof value !== "object" || value === null) return value;

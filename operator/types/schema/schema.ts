@@ -1,10 +1,11 @@
 /**
- * The part of OpenAPI v3 that a CustomResourceDefinition may use (a "structural schema"). Every kind is written down once
- * as such a constant; the TypeScript types below and the YAML under `crds/` both come from it, so they cannot disagree.
+ * The subset of OpenAPI v3 that a CustomResourceDefinition may use (a "structural schema"). Every kind is defined once,
+ * as a constant of this type. Both the TypeScript types and the YAML under `crds/` are derived from that constant, so
+ * they cannot diverge.
  */
 export interface Schema {
   readonly type?: "object" | "array" | "string" | "integer" | "number" | "boolean";
-  /** What `kubectl explain` shows. */
+  /** The text that `kubectl explain` shows. */
   readonly description?: string;
   readonly default?: unknown;
   readonly enum?: readonly string[];
@@ -28,19 +29,21 @@ export interface Schema {
   readonly "x-kubernetes-validations"?: readonly Rule[];
 }
 
-/** A CEL rule that the API server checks, and the sentence with which it refuses. */
+/** A CEL validation rule that the API server checks, and the error message for a violation. */
 export interface Rule {
   readonly rule: string;
   readonly message: string;
-  /** A CEL expression that makes a better sentence, with the value that was refused; `message` is the fallback. */
+  /**
+   * A CEL expression that builds a more specific message, which includes the rejected value. `message` is the fallback.
+   */
   readonly messageExpression?: string;
   readonly fieldPath?: string;
 }
 
-/** An object as the API server hands it out: fields that have a default are there. */
+/** The type of an object as the API server returns it. Fields that have a default are always present. */
 export type FromSchema<S> = ValueOf<S, "stored">;
 
-/** An object as a user may write it: fields that have a default may be left out. */
+/** The type of an object as a user writes it. Fields that have a default are optional. */
 export type InputOf<S> = ValueOf<S, "written">;
 
 type Variant = "stored" | "written";

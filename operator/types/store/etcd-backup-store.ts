@@ -169,34 +169,40 @@ export const ETCD_BACKUP_STORE_SPEC = {
   ],
 } as const satisfies Schema;
 
-/** Keys of the Secret that `credentialsSecretRef` names. */
+/** The keys in the Secret that `credentialsSecretRef` references. */
 export const CREDENTIAL_KEYS = { accessKeyId: "accessKeyId", secretAccessKey: "secretAccessKey" } as const;
 
-/** Key of the Secret that `azure.credentialsSecretRef` names. */
+/** The key in the Secret that `azure.credentialsSecretRef` references. */
 export const AZURE_ACCOUNT_KEY = "accountKey";
 
-/** Keys of the Secret that `proxy.credentialsSecretRef` names, as in a Secret of type kubernetes.io/basic-auth. */
+/**
+ * The keys in the Secret that `proxy.credentialsSecretRef` references, as in a Secret of type kubernetes.io/basic-auth.
+ */
 export const PROXY_KEYS = { username: "username", password: "password" } as const;
 
-/** Whom the token for `stsEndpoint` is for: nobody else takes it, the API server least of all. */
+/**
+ * The audience of the token for `stsEndpoint`. No other service accepts that token, in particular not the API server.
+ */
 export const STS_AUDIENCE = "sts.min.io";
 
-/** Key of the Secret that `encryption.keySecretRef` names. */
+/** The key in the Secret that `encryption.keySecretRef` references. */
 export const ENCRYPTION_KEY = "key.txt";
 
-/** Key of what `caCertificateRef` names. */
+/** The key in the ConfigMap or Secret that `caCertificateRef` references. */
 export const CA_CERTIFICATE_KEY = "ca.crt";
 
-/** Where backups are, defaults filled in. */
+/** The spec of an EtcdBackupStore, with defaults applied. */
 export type EtcdBackupStoreSpec = FromSchema<typeof ETCD_BACKUP_STORE_SPEC>;
 
-/** Where backups are, as a user writes it. */
+/** The spec of an EtcdBackupStore as a user writes it, before defaults are applied. */
 export type EtcdBackupStoreSpecInput = InputOf<typeof ETCD_BACKUP_STORE_SPEC>;
 
-/** A place for backups. It has no status: whether it works shows in the backups and in the cluster's BackupReady. */
+/**
+ * A location for backups. It has no status. Its backups and the cluster's BackupReady condition show whether it works.
+ */
 export type EtcdBackupStore = CustomResource<"EtcdBackupStore", EtcdBackupStoreSpec, never>;
 
-/** The kind as the API server learns it. */
+/** The definition from which the EtcdBackupStore CRD is generated. */
 export const ETCD_BACKUP_STORE: KindDefinition = {
   kind: "EtcdBackupStore",
   plural: "etcdbackupstores",

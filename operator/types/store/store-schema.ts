@@ -81,7 +81,7 @@ export const SERVICE_ACCOUNT = {
   ],
 } as const;
 
-/** The rule for a field that locates the backups. */
+/** Returns the rule that makes a field immutable, for the fields that determine where the backups are stored. */
 export function immutable(field: string): { readonly rule: string; readonly message: string } {
   return {
     rule: "self == oldSelf",

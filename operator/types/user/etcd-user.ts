@@ -130,7 +130,7 @@ export const ETCD_USER_SPEC = {
 export const ETCD_USER_STATUS = {
   type: "object",
   description: "The observed state of the user.",
-  // Before the operator has looked, tools that know nothing of this kind take it for not ready (kstatus).
+  // This default makes generic tools (kstatus) treat the object as not ready until the operator has reconciled it.
   default: { observedGeneration: -1 },
   properties: {
     observedGeneration: counter("The metadata.generation that this status is based on."),
@@ -142,27 +142,30 @@ export const ETCD_USER_STATUS = {
   },
 } as const satisfies Schema;
 
-/** A user, defaults filled in. */
+/** The spec of an EtcdUser, with defaults applied. */
 export type EtcdUserSpec = FromSchema<typeof ETCD_USER_SPEC>;
 
-/** A user, as somebody writes it. */
+/** The spec of an EtcdUser as a user writes it, before defaults are applied. */
 export type EtcdUserSpecInput = InputOf<typeof ETCD_USER_SPEC>;
 
 /** One entry of `spec.permissions`. */
 export type UserPermission = FromSchema<typeof PERMISSION>;
 
-/** What has become of it. */
+/** The observed state of an EtcdUser. */
 export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;
 
-/** A user of a cluster, with a role and a certificate of its own. */
+/** A user of a cluster, with a dedicated role and certificate. */
 export type EtcdUser = CustomResource<"EtcdUser", EtcdUserSpec, EtcdUserStatus>;
 
-/** No pattern: an API server that knows no limit for a name would find a long one too costly. */
+/**
+ * A CEL expression that checks whether the name ends like that of a cluster's Secret. It avoids a regular expression,
+ * because an API server that assumes no length limit for names would reject a long pattern as too expensive.
+ */
 const HAS_CLUSTER_SECRET_SUFFIX = clusterSecretNames("", MAX_REPLICAS)
   .map((suffix) => `self.metadata.name.endsWith('${suffix}')`)
   .join(" || ");
 
-/** The kind as the API server learns it. */
+/** The definition from which the EtcdUser CRD is generated. */
 export const ETCD_USER: KindDefinition = {
   kind: "EtcdUser",
   plural: "etcdusers",
@@ -176,7 +179,7 @@ export const ETCD_USER: KindDefinition = {
     "x-kubernetes-validations": [
       nameRule("EtcdUser", 63, "it is the default user name in etcd"),
       {
-        // Only new ones have no status. One that is stored has to be able to lose its finalizer.
+        // Only new objects have no status. Stored objects are exempt, so that their finalizer can still be removed.
         rule: `has(self.status) || !(${HAS_CLUSTER_SECRET_SUFFIX})`,
         message:
           "the user's Secret would have a name that is reserved for an EtcdCluster's Secrets: choose another metadata.name, and set the user name in spec.name",

@@ -1,22 +1,24 @@
 import type { UserPermission } from "./etcd-user.ts";
 
-/** What a role allows with a range of keys, as etcd has it; the bytes in hex, so that two can be compared. */
+/**
+ * A role's permission on a key range, as etcd stores it. The keys are hex-encoded, so that permissions can be compared.
+ */
 export interface KeyPermission {
   readonly access: UserPermission["access"];
   readonly key: string;
-  /** The key after the last one; empty: it is one key; 00: to the end of all. */
+  /** The exclusive end of the range. Empty for a single key, and `00` for a range without an upper bound. */
   readonly rangeEnd: string;
 }
 
-/** A user in etcd, and the role of its own. */
+/** A user in etcd and its dedicated role. */
 export interface UserAccount {
-  /** Undefined: there is no such role. */
+  /** The permissions of the role. Undefined if the role does not exist. */
   readonly permissions: readonly KeyPermission[] | undefined;
-  /** Of the user; undefined: there is no such user. */
+  /** The roles of the user. Undefined if the user does not exist. */
   readonly roles: readonly string[] | undefined;
 }
 
-/** One change of an account. Each may be repeated: done twice it is as done once. */
+/** One change to an account. Every change is idempotent. */
 export type AccountChange =
   | { readonly kind: "AddRole" }
   | { readonly kind: "Grant" | "Revoke"; readonly permission: KeyPermission }

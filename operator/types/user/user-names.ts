@@ -1,18 +1,21 @@
-/** What the names of the operator's own roles in etcd begin with. */
+/** The name prefix of the etcd roles that the operator manages. */
 export const USER_ROLE_PREFIX = "kvorum.io/etcduser/";
 
-/** Who may do everything: the operator is this user, by its certificate. */
+/** The user with full access. The operator authenticates as this user with its certificate. */
 export const ROOT_USER = "root";
 
-/** What the names in members' certificates begin with: whoever has such a one is let in at the peer ports. */
+/**
+ * The prefix of the common name in the members' certificates. A certificate with such a name grants access to the peer
+ * ports.
+ */
 export const MEMBER_NAME_PREFIX = "member of ";
 
-/** The role of an EtcdUser: whoever has it was made by the operator. */
+/** Returns the dedicated role of an EtcdUser. An etcd user that has this role was created by the operator. */
 export function userRole(etcdUser: string): string {
   return `${USER_ROLE_PREFIX}${etcdUser}`;
 }
 
-/** Name of the user of an EtcdUser in etcd, which is the common name of its certificate. */
+/** Returns the etcd user name of an EtcdUser, which is also the common name of its certificate. */
 export function userName({
   metadata,
   spec,

@@ -1,6 +1,6 @@
 /**
- * Every reason that the condition Ready of an EtcdUser can have, and what it means. They are part of the API, as those of a
- * cluster are.
+ * Every reason that the Ready condition of an EtcdUser can have, and what it means. Like a cluster's reasons, they are
+ * part of the API.
  */
 export const USER_REASONS = {
   UserReady: "the user matches its spec, and its Secret exists",

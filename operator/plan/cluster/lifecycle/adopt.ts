@@ -7,9 +7,9 @@ import type { Operation } from "../operation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
 
-/** So long the first member waits for a word of the others. */
+/** How long the adoption of the first member waits for the other pods to respond. */
 const POD_WAIT_MS = 60_000;
-/** So long the members may take to find each other before a person is asked to look. */
+/** How long the members may take to form a quorum before the adoption is reported as blocked. */
 const QUORUM_WAIT_MS = 600_000;
 
 /**
@@ -22,7 +22,7 @@ const QUORUM_WAIT_MS = 600_000;
 export function adopt(observation: Observation): Decision | undefined {
   const { cluster, recorded, replacement, pods } = observation;
   if (replacement?.begun) return undefined;
-  // A wish that is taken back half-way changes nothing for the members of a cluster that runs.
+  // Removing `spec.bootstrap.adopt` midway does not affect the members of a cluster that is already running.
   if (cluster.adopt === undefined) return reportRetainedClaims(observation) ?? adoptVolume(observation);
   const hasClusterId =
     recorded.clusterId !== undefined || pods.some((pod) => !pod.isFormer && "clusterId" in pod.process);
@@ -32,8 +32,8 @@ export function adopt(observation: Observation): Decision | undefined {
 }
 
 /**
- * Takes back the objects that the same EtcdCluster has left, before any is created in their place. Until `spec.bootstrap.adopt`
- * names the claims, nothing is touched: the former pods may still serve.
+ * Adopts the objects that the deleted EtcdCluster left behind, before any is created in their place. Nothing is changed
+ * until `spec.bootstrap.adopt` names the claims, because the former pods may still be serving.
  */
 export function adoptObjects(observation: Observation): Decision | undefined {
   const { orphanedObjects = [], claims, recorded } = observation;
@@ -44,7 +44,7 @@ export function adoptObjects(observation: Observation): Decision | undefined {
   return observation.cluster.adopt === undefined ? adviseAdoption(observation) : awaitAllPods(observation);
 }
 
-/** What has gone on is this cluster's, and says so to whoever looks at its claim. */
+/** Labels a claim as belonging to this cluster once its member has resumed. */
 function adoptClaim(observation: Observation): Decision | undefined {
   const { cluster, claims } = observation;
   const claim = claims.find(({ formerUid, ordinal }) => {
@@ -55,7 +55,10 @@ function adoptClaim(observation: Observation): Decision | undefined {
   return adoptionDecision(observation, { kind: "TakeClaim", ordinal: claim.ordinal, uid: claim.uid }, message);
 }
 
-/** Not before: an EtcdCluster whose wish is taken back, or that has other data, is not to found beside it or delete it. */
+/**
+ * Checks whether the pod's member has resumed. Its claim must not be relabeled earlier: if the adoption is canceled, or
+ * the EtcdCluster has different data, the operator could then bootstrap a cluster beside the claim or delete it.
+ */
 function hasResumed(pod: Pod | undefined): boolean {
   if (!pod || pod.isFormer === true || pod.process.kind === "Unreachable") return false;
   return pod.process.kind !== "Waiting" || pod.process.volume !== "Foreign";
@@ -66,7 +69,9 @@ function adoptVolume(observation: Observation): Decision | undefined {
   return member && adoptionDecision(observation, member, `${member.pod} is resuming with its existing member identity`);
 }
 
-/** What was left, by whom, and what to write to have it back. */
+/**
+ * Reports the retained claims, their former owner and how to adopt them, unless this cluster has begun to bootstrap.
+ */
 function reportRetainedClaims(observation: Observation): Decision | undefined {
   const { recorded, seedRestore } = observation;
   return recorded.clusterId !== undefined || recorded.seed || seedRestore ? undefined : adviseAdoption(observation);
@@ -84,7 +89,7 @@ function formerUids(claims: readonly Claim[]): readonly string[] {
   return [...new Set(claims.flatMap(({ formerUid }) => formerUid ?? []))];
 }
 
-/** The member on a pod's volume, if it is one of those that this cluster is to go on with. */
+/** Returns the step that permits the member on a pod's volume to resume, if this cluster should adopt that member. */
 function adoptionPermitStep(observation: Observation, pod: Pod): GrantAdopt | undefined {
   const { recorded } = observation;
   const { name, uid, terminating, process } = pod;
@@ -98,12 +103,15 @@ function adoptionPermitStep(observation: Observation, pod: Pod): GrantAdopt | un
   return { kind: "GrantAdopt", pod: name, podUid: uid, memberId, clusterId, formerUid };
 }
 
-/** The claim says it, not the owner file: that may be of the EtcdCluster before the last one. */
+/**
+ * Checks whether a claim is part of the adoption. This uses the claim's label, because the volume's owner file may name
+ * an even earlier EtcdCluster.
+ */
 function isAdoptionTarget({ cluster }: Observation, claim: Claim | undefined): boolean {
   return claim !== undefined && cluster.adopt !== undefined && (claim.isOwned || claim.formerUid === cluster.adopt);
 }
 
-/** Pods for all that was left, and a word of each, before the first of them goes on. */
+/** Creates a pod for every retained volume, and waits for each to respond before the first member resumes. */
 function awaitAllPods(observation: Observation): Decision | undefined {
   const { cluster, recorded, claims, statefulSet, nowMs } = observation;
   const adopting = bootstrapOperation(observation);
@@ -130,7 +138,10 @@ function awaitAllPods(observation: Observation): Decision | undefined {
   );
 }
 
-/** As after a restore in place that was never ended: only a person knows which data are meant. */
+/**
+ * Blocks the adoption if the volumes hold data of different clusters, as after an unfinished in-place restore. Only the
+ * user can choose between them.
+ */
 function blockOnMixedClusters(observation: Observation): Decision | undefined {
   const { pods, recorded } = observation;
   const clusterIds = pods.flatMap(({ name, ordinal, process }) => {
@@ -144,7 +155,7 @@ function blockOnMixedClusters(observation: Observation): Decision | undefined {
   return wait("AdoptionBlocked", message, RETRY_MS.person, recorded.operation);
 }
 
-/** From here on it is the members' affair to find each other. */
+/** Waits for the adopted members to form a quorum, which they do without the operator. */
 function waitForQuorum(observation: Observation): Decision {
   const size = adoptedSize(observation);
   const starting = observation.pods.filter(({ process }) => process.kind === "Starting").length;
@@ -171,7 +182,10 @@ function adoptedSize(observation: Observation): number {
   );
 }
 
-/** Whether a restart disturbs nobody: what does not answer may be a member that the others have found. */
+/**
+ * Checks whether restarting the pod is harmless. A running pod that does not respond may be a member that its peers can
+ * reach.
+ */
 function isSafeToRestart({ process, problem }: Pod): boolean {
   return process.kind === "Waiting" || (process.kind === "Unreachable" && problem !== undefined);
 }
@@ -190,7 +204,7 @@ function bootstrapOperation(observation: Observation): Operation {
   return operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
 }
 
-/** What else is in flight stays so, in its phase. */
+/** Builds the decision for an adoption step. Any other operation in progress continues and keeps its phase. */
 function adoptionDecision(
   observation: Observation,
   step: GrantAdopt | TakeClaim | TakeObjects,

@@ -5,12 +5,12 @@ import { claimAt, podAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { runningMembers } from "./survivors.ts";
 
-/** The ordinals whose volumes may hold data that no running member has given to a backup. */
+/** Returns the ordinals whose volumes may hold data that the backups of the running members do not cover. */
 export function volumesNeedingBackup(observation: Observation): readonly number[] {
   const running = runningMembers(observation).map(({ ordinal }) => ordinal);
   return observation.claims.flatMap(({ ordinal }) => {
     const process = podAt(observation, ordinal)?.process;
-    // Only this says that there is nothing: one that has lost its log may still have its store.
+    // Only Empty proves that there is no data. A member that has lost its log may still have its store.
     const isEmpty = process?.kind === "Waiting" && process.volume === "Empty";
     return running.includes(ordinal) || isEmpty ? [] : [ordinal];
   });

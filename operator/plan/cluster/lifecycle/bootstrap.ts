@@ -37,7 +37,7 @@ export function bootstrap(observation: Observation): Decision | undefined {
   return restartOutdated(observation, bootstrapping) ?? blockOnEarlierCluster(observation) ?? startSeed(observation);
 }
 
-/** The status forgot the cluster, but volumes remember it. */
+/** Blocks the bootstrap if the status has no cluster ID, but a volume shows that a cluster existed. */
 function blockOnEarlierCluster(observation: Observation): Decision | undefined {
   const usedPod = observation.pods.find(({ ordinal, process }) => {
     const isUsed =
@@ -79,14 +79,17 @@ function grant(observation: Observation, pod: Pod, volume: "Empty" | "Granted" |
     case "Lost":
       return interrupted(observation, unhealthyPodMessage(observation, 0));
     case "Granted":
-      // Whichever pod was meant, it is this volume, and it never sent a message.
+      // This volume accepted the permit, possibly under an earlier pod, and its member never sent a Raft message.
       return grantTo(observation, pod);
     case "Empty":
       return seed?.started ? interrupted(observation, unhealthyPodMessage(observation, 0)) : grantTo(observation, pod);
   }
 }
 
-/** The pod that the latch names is gone if another one has its name; it was never seen to start. */
+/**
+ * Grants the bootstrap permit. If `status.seed` names a different pod UID, that pod is gone and was never observed to
+ * start.
+ */
 function grantTo(observation: Observation, pod: Pod): Decision {
   const { recorded, cluster } = observation;
   const isRetry = recorded.seed !== undefined && recorded.seed.podUid !== pod.uid;

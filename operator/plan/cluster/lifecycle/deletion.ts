@@ -32,7 +32,9 @@ export function deletion(observation: Observation, noDataMessage: string | undef
   }
 }
 
-/** The garbage collector would miss a pod whose StatefulSet was just being replaced. */
+/**
+ * Deletes a pod that no StatefulSet owns. The garbage collector would miss a pod whose StatefulSet was being replaced.
+ */
 function stopOrphan(observation: Observation): Decision | undefined {
   const pod = observation.pods.find(isRunningOrphan);
   const deleting = operationFor(observation, "Delete", observation.cluster.name);
@@ -57,7 +59,10 @@ function backUp(observation: Observation, request: Deletion): Decision {
   }
 }
 
-/** The StatefulSet first, or it would make a claim anew. Pods that hang are not waited for: their claims go with them. */
+/**
+ * Deletes the claims. The StatefulSet is scaled to zero first, because it would re-create them. The deletion does not
+ * wait for stuck pods, because each claim disappears with its pod.
+ */
 function deleteClaims(observation: Observation): Decision {
   const { cluster, statefulSet, claims } = observation;
   const deleting = operationFor(observation, "Delete", cluster.name);

@@ -8,14 +8,20 @@ import type { Claim, Deletion, DeletionBackup, Observation } from "../observatio
 import { majority } from "../quorum.ts";
 import type { FinalBackup } from "../step.ts";
 
-/** How long the deletion waits for pods to stop, for a refusal to pass, or for a backup to get its Job. */
+/**
+ * How long the deletion waits for pods to stop, for the API server to stop refusing a step, or for a backup to get its
+ * Job.
+ */
 const START_LIMIT_MS = 600_000;
 /** A backup's Job fails by itself if it stalls, so the deletion waits as long as the Job may run. */
 const BACKUP_LIMIT_MS = SNAPSHOT_JOB_DEADLINE_SECONDS * 1000;
-/** What the API server says of a namespace that takes nothing new, and does not go before the cluster does. */
+/**
+ * Part of the API server's error for a terminating namespace. Such a namespace accepts no new objects, and is not
+ * removed before the cluster is.
+ */
 const NAMESPACE_TERMINATING = "being terminated";
 
-/** How far the last backup of a deleted cluster is. */
+/** The progress of the final backup of a cluster that is being deleted. */
 export type FinalBackupProgress =
   | { readonly kind: "InProgress"; readonly decision: Decision }
   | { readonly kind: "Done" }

@@ -18,7 +18,10 @@ export function hibernation(observation: Observation): Decision | undefined {
   return hasQuorum(observation) ? (learner(observation) ?? stopPods(observation)) : undefined;
 }
 
-/** A change of members that sleep came upon is gone on with when the cluster wakes up: what is known of it stays known. */
+/**
+ * Waits for the pods to stop, and then reports the cluster as hibernated. An interrupted membership change stays in the
+ * status, so that it continues when the cluster resumes.
+ */
 function reportHibernation(observation: Observation): Decision {
   const { pods, cluster, recorded } = observation;
   const membershipChange = recorded.operation?.memberId === undefined ? undefined : recorded.operation;
@@ -40,7 +43,10 @@ function reportHibernation(observation: Observation): Decision {
   };
 }
 
-/** A claim that is being deleted goes as soon as its pod stops: enough others have to stay to wake up with. */
+/**
+ * Stops the pods if enough claims remain to resume with a quorum. A claim that is being deleted disappears as soon as
+ * its pod stops.
+ */
 function stopPods(observation: QuorateObservation): Decision {
   const hibernate = operationFor(observation, "Hibernate", observation.cluster.name);
   const votersWithClaims = healthyVoters(observation).filter(

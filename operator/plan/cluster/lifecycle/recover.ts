@@ -7,13 +7,13 @@ import type { Observation, Recovery } from "../observation.ts";
 import { hasServingQuorum } from "../quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
-/** How long a starting member is waited for. One that never received its data starts for ever. */
+/** How long to wait for a starting member. A member that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
 
 /**
  * Plans the recovery from a lost quorum: rebuilds the cluster from the member that `spec.recovery` names. It overrides
- * `course` only if that decision is to wait for a quorum. The operator never recovers on its own, because only a person
- * knows that the other members are gone for good.
+ * `decision` only if that decision is to wait for a quorum. The operator never recovers on its own, because only a
+ * person knows that the other members are gone for good.
  *
  * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes of the other
  * members, and restores the named member's backup in place.
@@ -38,14 +38,17 @@ function notSurvivorMessage(observation: Observation, { member }: Recovery): str
   return `${member} is not a surviving member: ${pod ? unhealthyPodMessage(observation, pod.ordinal) : "the pod does not exist"}`;
 }
 
-/** Learners too: one may have writes that no surviving voter has. One after the other: a store on a volume may have room for one Job only. */
+/**
+ * Backs up every running member. This includes learners, which may have writes that no surviving voter has. The backups
+ * run one at a time, because a store on a volume may support only one Job at once.
+ */
 function backUp(observation: Observation, { backups }: Recovery): Decision | undefined {
   const inFlight = observation.recorded.operation;
   const retryAdvice = "increase spec.recovery.attempt to take new snapshots";
   for (const { name, ordinal, process } of runningMembers(observation)) {
     const backup = backups.find((candidate) => candidate.ordinal === ordinal);
     const message = `backing up ${name} before stopping any pod`;
-    // What was in flight keeps its phase: it goes on if the quorum returns.
+    // The operation in progress keeps its phase, so that it continues if the quorum returns.
     if (!backup)
       return {
         ...act({ kind: "BackUpSurvivor", ordinal }, "Recovering", message),
@@ -55,14 +58,14 @@ function backUp(observation: Observation, { backups }: Recovery): Decision | und
       return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
     if (backup.state !== "Verified")
       return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${retryAdvice}`);
-    // The quorum was back between two looks.
+    // The quorum returned briefly between two observations.
     if (backup.revision < process.revision)
       return blocked(observation, `${name} has accepted writes since EtcdBackup ${backup.name}; ${retryAdvice}`);
   }
   return undefined;
 }
 
-/** A member that has just come back may have the newest data, or complete the quorum. */
+/** Waits for a member that has just restarted. It may have the newest data, or complete the quorum. */
 function awaitStarting({ pods, recorded, nowMs }: Observation): Decision | undefined {
   const starting = pods.find(({ name, process }) => {
     const since = recorded.members?.find((row) => row.name === name && row.phase === "Waiting")?.lastTransitionTime;

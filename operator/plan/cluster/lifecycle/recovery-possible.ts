@@ -6,7 +6,9 @@ import type { Observation } from "../observation.ts";
 import { hasServingQuorum } from "../quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
-/** `status.quorumLostAt`. It names one outage, which lasts until a member is seen to serve. */
+/**
+ * Computes `status.quorumLostAt`. The timestamp identifies one outage, which lasts until a member is observed serving.
+ */
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
   const { recorded, cluster, nowMs } = observation;
   if (hasServingQuorum(observation)) return undefined;
@@ -52,7 +54,10 @@ function noSurvivorMessage(observation: Observation): string {
     : `no member has reported its data yet. The data may still exist: ${problems.join("; ")}`;
 }
 
-/** Revisions are recorded once a minute, so the loss that is known is a lower bound. */
+/**
+ * Describes a survivor and the revisions that it lacks. Revisions are recorded once a minute, so the reported loss is a
+ * lower bound.
+ */
 function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;
   const known = [...members, ...runningMembers(observation).map((member) => member.process)];

@@ -7,14 +7,14 @@ import type { Observation } from "../observation.ts";
 import { hasQuorum, hasServingQuorum } from "../quorum.ts";
 
 /**
- * Plans a restore in place, which replaces the data of an existing cluster.
+ * Plans an in-place restore, which replaces the data of an existing cluster.
  *
  * All pods stop first, so that two clusters never serve under one name. A Job writes the restored data beside the first
  * member's former data, and that member bootstraps a one-member cluster from it. Nothing is lost until the member gets
  * its permit, so a restore that fails before then rolls back to the former cluster.
  *
- * `course` plans the ordinary lifecycle. While claims of the former cluster remain, it is called with a desired size of
- * one member.
+ * `planLifecycle` plans the ordinary lifecycle. While claims of the former cluster remain, it is called with a desired
+ * size of one member.
  */
 export function replaceData(
   observation: Observation,
@@ -36,7 +36,10 @@ export function replaceData(
   return restoreSeedVolume(observation) ?? stopFormerPods(observation) ?? planLifecycle(asSingleMember(observation));
 }
 
-/** A restore that cannot go back goes on: only another one can take its place, once nobody waits for it. */
+/**
+ * Checks whether a requested restore should begin. A restore that cannot roll back continues. Only another restore can
+ * replace it, and only after it has been abandoned.
+ */
 function shouldBegin(observation: Observation): boolean {
   const { replacement, recorded, cluster } = observation;
   if (replacement?.isRequested !== true || cluster.desired === 0) return false;
@@ -46,18 +49,24 @@ function shouldBegin(observation: Observation): boolean {
   return recorded.clusterId === undefined ? !canRollBack(observation) : isRestoredDataLost(observation);
 }
 
-/** Whether the former data are in their place, all of them: the permit of the restored ones has not been given. */
+/**
+ * Checks whether all of the former data is still in place, which holds until the seed is permitted to start with the
+ * restored data.
+ */
 function canRollBack({ replacement, recorded }: Observation): boolean {
   return replacement?.begun?.canRollBack === true && !recorded.seed;
 }
 
-/** Whether the restored data are gone, while those who could have had copies of them were still to join. */
+/** Checks whether the restored data was lost before any other member could join and copy it. */
 function isRestoredDataLost(observation: Observation): boolean {
   const pod = podAt(observation, 0);
   return claimAt(observation, 0)?.isRestored !== true || (pod !== undefined && hasFreshVolume(pod));
 }
 
-/** The volumes are as they were: what was made beside the data goes when the member serves that has them. */
+/**
+ * Rolls back to the former data, which the restore left unchanged. The files written beside that data are removed once
+ * its member serves again.
+ */
 function rollBack(observation: Observation): Decision {
   const { seedRestore, pods, statefulSet, cluster } = observation;
   const message = "the restore was aborted, and the cluster resumes with its previous data";
@@ -71,7 +80,7 @@ function rollBack(observation: Observation): Decision {
   return act({ kind: "AbandonReplacement" }, "RestoreFailed", message, resuming);
 }
 
-/** Whoever was started for the former data is not to serve them under this name. */
+/** Stops the pods that were started for the former data, so that they do not serve it under this cluster's name. */
 function stopFormerPods(observation: Observation): Decision | undefined {
   const former = observation.pods.filter(({ isFormer }) => isFormer === true).map(({ name }) => name);
   if (former.length === 0) return undefined;
@@ -81,7 +90,9 @@ function stopFormerPods(observation: Observation): Decision | undefined {
     : wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
-/** The former claims go once the new data serve, and before there are pods that could mount them. */
+/**
+ * Deletes the former claims once the restored data is being served, and before any pod exists that could mount them.
+ */
 function deleteFormerClaims(observation: Observation, planLifecycle: (observation: Observation) => Decision): Decision {
   const formerClaims = observation.claims.filter(({ ordinal }) => ordinal > 0);
   if (!hasQuorum(observation)) return planLifecycle(asSingleMember(observation));
@@ -99,7 +110,7 @@ function deleteFormerClaims(observation: Observation, planLifecycle: (observatio
   return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
-/** A cluster that has, and is to have, its first member alone. */
+/** Returns the observation as if the cluster had only its first member and a desired size of one. */
 function asSingleMember(observation: Observation): Observation {
   const { cluster, claims } = observation;
   return {

@@ -31,8 +31,8 @@ export function restartOutdated(
 }
 
 /**
- * Whether a restart keeps what the pod has. A claim that is being deleted goes with its pod; only a cluster of three or
- * more, in quorum, can replace what is lost with it.
+ * Checks whether the pod can restart without losing data. A claim that is being deleted disappears with its pod. Only a
+ * cluster with a quorum and at least three voters can replace the lost member.
  */
 export function survivesRestart(observation: Observation, pod: Pod): boolean {
   if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return true;

@@ -6,7 +6,7 @@ import type { Decision } from "../decision.ts";
 import { claimAt, podAt, unboundClaimMessage } from "../member-pod.ts";
 import type { Claim, SeedRestore, Observation } from "../observation.ts";
 
-/** After a failure that may pass, and after one that a person has to do something about. */
+/** The retry delays after a transient failure, and after a failure that a user has to fix. */
 const JOB_RETRY_MS = { transient: 60_000, needsUser: 300_000 } as const;
 
 /**
@@ -34,7 +34,7 @@ export function restoreSeedVolume(observation: Observation): Decision | undefine
   return backUpVolumes(observation) ?? prepareRestore(observation, seedRestore);
 }
 
-/** With no pod left. */
+/** Chooses the next step of the restore once all pods have stopped. */
 function prepareRestore(observation: Observation, seedRestore: SeedRestore): Decision {
   const claim = claimAt(observation, 0);
   if (claim?.terminating === true && seedRestore.job.kind !== "Missing")
@@ -46,24 +46,30 @@ function prepareRestore(observation: Observation, seedRestore: SeedRestore): Dec
     return wait("RestoreFailed", message, RETRY_MS.person, bootstrapOperation(observation));
   }
   if (claim) return runRestoreJob(observation, claim, seedRestore);
-  // What a Job did to a claim that is gone says nothing of the next one.
+  // A Job's result for a deleted claim does not apply to the claim that replaces it.
   return seedRestore.job.kind === "Missing" ? createClaim(observation) : removeFinishedJob(observation, seedRestore);
 }
 
-/** A pod on a silent node may still run. Kubernetes removes it only once somebody vouches that the node is off. */
+/**
+ * Returns advice about pods on an unreachable node, which may still be running. Kubernetes removes such a pod only
+ * after an administrator confirms that the node is off.
+ */
 function fencingAdvice({ pods }: Observation): string {
   const unreachable = pods.filter(({ terminating, process }) => terminating && process.kind === "Unreachable");
   if (unreachable.length === 0) return "";
   return `. If the node of ${unreachable.map(({ name }) => name).join(" or ")} is down, power it off, then delete the Node or taint it node.kubernetes.io/out-of-service`;
 }
 
-/** The seed has leave, or has had it: what is in its volume counts. Pods of before a restore in place say nothing of that. */
+/**
+ * Checks whether the seed has or has had its permit, in which case the data on its volume must be kept. Pods from
+ * before an in-place restore are no evidence of that.
+ */
 function hasSeedStarted(observation: Observation): boolean {
   const { recorded, replacement } = observation;
   const pod = podAt(observation, 0);
   if (recorded.seed?.started === true) return true;
   const isRestored = claimAt(observation, 0)?.isRestored === true;
-  // The cluster may have been founded while nobody could ask, and run in this pod.
+  // The cluster may have been bootstrapped while the pod was unreachable, and may be running in it.
   if (recorded.seed && isRestored && pod?.silentSinceMs !== undefined && pod.isFormer !== true) return true;
   if (replacement && !isRestored) return false;
   const process = pod?.process;
@@ -103,7 +109,10 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job }: SeedRe
   }
 }
 
-/** A claim cannot go, nor its volume to another node, while there is a pod of the Job. */
+/**
+ * Deletes the Job. While one of its pods exists, the claim cannot be deleted and its volume cannot move to another
+ * node.
+ */
 function removeFinishedJob(observation: Observation, { job }: SeedRestore): Decision {
   const message = `removing the finished Job ${restoreJobName(observation.cluster.name)}`;
   return job.kind === "Terminating" ? pending(observation, message) : deleteJob(observation, message);

@@ -8,9 +8,15 @@ import { type QuorateObservation, voters } from "../quorum.ts";
 import { survivesRestart } from "./restart-outdated.ts";
 import { awaitTemplateFit, blockRestart } from "./template-fit.ts";
 
-/** So long a pod that was restarted may take to be ready before the rollout is said to be stalled. It waits on either way. */
+/**
+ * How long a restarted pod may take to become ready before the rollout is reported as stalled. The rollout keeps
+ * waiting either way.
+ */
 const STALLED_AFTER_MS = 120_000;
-/** The same for a pod that pulls its image or loads its data, and reports no trouble. A Deployment has this deadline too. */
+/**
+ * The same limit for a pod that is pulling its image or loading its data, and reports no problem. It matches a
+ * Deployment's progress deadline.
+ */
 const SLOW_START_MS = 600_000;
 
 /**
@@ -45,7 +51,7 @@ function awaitHealthyVoters(observation: QuorateObservation): Decision | undefin
   const { nowMs, recorded } = observation;
   const unhealthy = voters(observation).find((voter) => {
     const pod = podAt(observation, voter.ordinal);
-    // The template of now may be what lets the operator see it again.
+    // Restarting this pod with the current template may be what lets the operator log in again.
     if (pod?.process.kind === "LoginRequired" && pod.process.healthy && !pod.upToDate) return false;
     return !isHealthy(observation, voter) || pod?.ready !== true;
   });
@@ -59,7 +65,10 @@ function awaitHealthyVoters(observation: QuorateObservation): Decision | undefin
   return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.process, inFlight);
 }
 
-/** The Ready condition lags. While it is True, its time says since when the pod was well, and only the status knows more. */
+/**
+ * Returns the time at which a member became unhealthy. The pod's Ready condition lags. While it is still True, its
+ * timestamp shows when the pod became ready, so the time comes from the cluster's status instead.
+ */
 function unhealthySinceMs(observation: QuorateObservation, ordinal: number): number {
   const { nowMs, recorded, cluster } = observation;
   const pod = podAt(observation, ordinal);

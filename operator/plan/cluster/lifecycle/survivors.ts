@@ -11,16 +11,19 @@ export function survivors(observation: Observation): readonly Survivor[] {
   return runningMembers(observation).filter(({ process }) => !process.isLearner);
 }
 
-/** Voters and learners, the one that knows most first. That goes by what is committed: a later term alone says nothing. */
+/**
+ * Lists the running voters and learners, the most up-to-date one first. The committed index decides, because a later
+ * term alone does not imply newer data.
+ */
 export function runningMembers({ pods }: Observation): readonly Survivor[] {
   return pods
     .filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating)
     .toSorted(({ process: a }, { process: b }) => b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm);
 }
 
-/** Whether enough of them run to elect a leader, which loses nothing. */
+/** Checks whether enough voters are running to elect a leader, in which case no data is lost. */
 export function majoritySurvives(observation: Observation): boolean {
   const { statefulSet, pods, recorded } = observation;
-  // Either may be too small: lost members may have no pods, and the last voter may have joined unrecorded.
+  // Either count may be too small: lost members may have no pods, and the status may not record the newest voter yet.
   return survivors(observation).length > Math.max(statefulSet?.replicas ?? pods.length, recorded.voters ?? 0) / 2;
 }

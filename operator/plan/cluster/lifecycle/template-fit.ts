@@ -23,18 +23,21 @@ export function isTemplateHeld(observation: Observation): boolean {
   return hasQuorum(observation) && awaitFit(observation, observation.statefulSet?.desiredLimits) !== undefined;
 }
 
-/** Says why the data does not fit the pod template that the spec asks for, or returns undefined if it does. */
+/** Returns the reason why the data does not fit the desired pod template, or undefined if it fits. */
 export function templateTooSmall(observation: Observation): string | undefined {
   const { quotaBytes, lowerMemoryBytes } = observation.statefulSet?.desiredLimits ?? {};
   return dataTooLarge(observation, "Rollout", quotaBytes) ?? indexTooLarge(observation, lowerMemoryBytes);
 }
 
-/** The size of the key index at which a member with this memory limit raises NOSPACE. A test compares it with the server's. */
+/**
+ * Returns the size of the key index at which a member with this memory limit raises NOSPACE. A test compares this
+ * formula with the server's.
+ */
 export function indexLimitBytes(memoryBytes: number): number {
   return Math.max((memoryBytes * 7) / 8 - 96 * MEBIBYTE, memoryBytes / 4) / 2;
 }
 
-/** The decision to leave all pods running, because a restart would do harm. */
+/** Builds the decision to leave all pods running, because a restart would do harm. */
 export function blockRestart({ recorded }: Observation, cause: string): Decision {
   const inFlight = recorded.operation?.type === "Rollout" ? recorded.operation : undefined;
   return wait("RolloutBlocked", `no pod is restarted, because ${cause}`, RETRY_MS.pod, inFlight);
@@ -54,7 +57,10 @@ function awaitQuotaFit(observation: Observation, quotaBytes: number | undefined)
   return defragmentToFit(observation, rolling, quotaBytes) ?? awaitVolumes(observation, quotaBytes);
 }
 
-/** A quota may be at most half of the volume. A file system that waits for a restart gets its size from this rollout. */
+/**
+ * Waits for the volumes to expand, because a quota may be at most half of the volume. A file system resize that needs a
+ * restart is not awaited, because this rollout provides the restart.
+ */
 function awaitVolumes(observation: Observation, quotaBytes: number): Decision | undefined {
   const isRaised = sizedVoters(observation).some(({ dbSizeQuota }) => dbSizeQuota < quotaBytes);
   const claims = observation.claims.filter(({ capacity = 0, expansion }) => {

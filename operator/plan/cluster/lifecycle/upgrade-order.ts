@@ -3,14 +3,17 @@ import { RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
 import type { FleetCluster } from "./upgrade.ts";
 
-/** The cluster that is rolled before this one, if one is; a cluster without pods waits for nobody. */
+/**
+ * Returns the key of the cluster that must roll its pods before this one, if there is one. A cluster without pods never
+ * waits.
+ */
 export function precedingUpgrade({ upgrade, pods }: Observation): string | undefined {
   if (!upgrade || pods.length === 0) return undefined;
   const clusterKey = nextClusterToUpgrade(upgrade.fleet);
   return clusterKey === upgrade.key ? undefined : clusterKey;
 }
 
-/** The decision to wait while an operator upgrade is rolling another cluster first. */
+/** Returns a decision to wait while an operator upgrade is rolling another cluster first. */
 export function waitForPrecedingUpgrade(observation: Observation): Decision | undefined {
   const clusterKey = precedingUpgrade(observation);
   if (clusterKey === undefined) return undefined;

@@ -1,23 +1,28 @@
 /** An operator upgrade as one cluster sees it: its pods need a rolling update, and so may those of other clusters. */
 export interface Upgrade {
-  /** `namespace/name` of the cluster that is looked at. */
+  /** The `namespace/name` of the cluster that is being reconciled. */
   readonly key: string;
-  /** All clusters that may be rolled: not those that are paused or about to go. */
+  /** All clusters that may be rolled. Paused clusters and those that are being deleted are excluded. */
   readonly fleet: readonly FleetCluster[];
 }
 
-/** A cluster, as far as an upgrade of the operator is concerned. */
+/** The state of a cluster that determines its place in an operator upgrade. */
 export interface FleetCluster {
   /** `namespace/name`. */
   readonly key: string;
-  /** Who wants another pod template than the StatefulSet has: its own spec, or only the operator. */
+  /**
+   * Why the desired pod template differs from the StatefulSet's: the cluster's spec changed, or only the operator did.
+   */
   readonly change: "None" | "Spec" | "Operator";
-  /** Who changed the template last. */
+  /** The cause of the last template change. */
   readonly lastChange: "Spec" | "Operator";
   /** Whether `status.operation` is a rollout. */
   readonly isRolling: boolean;
   readonly pods: readonly { readonly upToDate: boolean; readonly ready: boolean }[];
   readonly isHealthy: boolean;
-  /** Whether its status says that it does not get on: something is refused, the quorum is lost, a member is ill. */
+  /**
+   * Whether the status shows that the cluster cannot make progress, for example because of a refused step, a lost
+   * quorum or an unhealthy member.
+   */
   readonly isStuck: boolean;
 }

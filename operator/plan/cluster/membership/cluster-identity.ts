@@ -3,7 +3,7 @@ import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
 /**
- * Checks that all pods report the same cluster id, the one recorded in the status. If they do not, two clusters exist.
+ * Checks that all pods report the same cluster ID, the one recorded in the status. If they do not, two clusters exist.
  * The operator then waits for a person, because any step might damage the one that holds the real data.
  */
 export function clusterIdentity({ pods, recorded }: Observation): Decision | undefined {

@@ -5,7 +5,10 @@ import type { Member } from "../observation.ts";
 import type { QuorateObservation } from "../quorum.ts";
 import { voters } from "../quorum.ts";
 
-/** Changes of members that somebody else has begun, or that nobody can see the end of: no other one begins before. */
+/**
+ * Waits for a membership change that the operator did not start, or for a joint configuration that has not ended yet.
+ * No other change may begin until then.
+ */
 export function foreignChanges(observation: QuorateObservation): Decision | undefined {
   const { members, recorded, cluster } = observation;
   const learner = members.find(({ ordinal, isLearner }) => ordinal === undefined && isLearner);

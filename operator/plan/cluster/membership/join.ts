@@ -22,7 +22,7 @@ export function join(observation: QuorateObservation): Decision | undefined {
   const type = joinType(observation, name);
   if (!keepsQuorumWithOneMore(observation)) {
     const message = `${name} cannot join yet: with one more voter, the healthy voters would not be a majority`;
-    // A dead voter that is to leave anyway may be the one that is in the way.
+    // The obstacle may be a dead voter that is due to be removed anyway.
     return (
       leave(observation) ?? wait("MembershipBlocked", message, RETRY_MS.pod, operationFor(observation, type, name))
     );

@@ -2,7 +2,10 @@ import { operationFor } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 
-/** The operation under which a pod without a member joins: the renewal of its volume, or else a scale-up. */
+/**
+ * Returns the type of operation under which a pod without a member joins: the renewal of its volume, or else a
+ * scale-up.
+ */
 export function joinType({ recorded }: Observation, pod: string): "Renew" | "ScaleUp" {
   return recorded.operation?.type === "Renew" && recorded.operation.target === pod ? "Renew" : "ScaleUp";
 }

@@ -8,7 +8,9 @@ import { type QuorateObservation, voters } from "../quorum.ts";
 import { joinType } from "./joining.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
 
-/** How long a learner may go without progress before it is removed, to begin afresh or to make room. */
+/**
+ * How long a learner may make no progress before it is removed, so that it can start over or another change can begin.
+ */
 const LEARNER_LIMIT_MS = 600_000;
 
 /**
@@ -35,16 +37,19 @@ interface LearnerContext {
   readonly joining: Member;
   readonly ordinal: number;
   readonly name: string;
-  /** The voter whose place it is to take. */
+  /** The voter that the learner will replace. */
   readonly replaced: Member | undefined;
   readonly pod: Pod | undefined;
 }
 
-/** What was begun for this very learner goes on, whatever it is called now. Its time runs from when it was first seen. */
+/**
+ * Returns the operation that was started for this learner, regardless of its type, or else a new one. A new operation's
+ * time limit starts when the learner is first observed.
+ */
 function learnerOperation({ observation, joining, name, replaced }: LearnerContext): Operation {
   const { recorded, nowMs } = observation;
   if (recorded.operation?.memberId === joining.id) return recorded.operation;
-  // A restore in place that came to nothing took with it what was known of the learner.
+  // An abandoned in-place restore has overwritten the operation that tracked this learner.
   const isRecordLost = recorded.operation?.type === "Resume" || recorded.operation?.type === "Bootstrap";
   const operationType = isRecordLost ? "Resume" : replaced ? "Replace" : joinType(observation, name);
   const { type, phase, target, attempt } = operationFor(observation, operationType, name);
@@ -70,7 +75,10 @@ function removeIfUnviable(context: LearnerContext, inFlight: Operation): Decisio
   return undefined;
 }
 
-/** Its id is used up: the leader counts on what it has acknowledged. So it may be if nobody knows any more who had leave. */
+/**
+ * Checks whether the learner has lost its disk. Its ID cannot be reused then, because the leader relies on the entries
+ * that it acknowledged. The disk also counts as lost if the record of which pod had the permit is gone.
+ */
 function hasLostDisk(joining: Member, { process, uid }: Pod, { podUid, type }: Operation): boolean {
   if (process.kind !== "Waiting") return false;
   if (process.volume === "Lost" && process.memberId === joining.id) return true;
@@ -78,7 +86,10 @@ function hasLostDisk(joining: Member, { process, uid }: Pod, { podUid, type }: O
   return podUid === undefined ? type === "Resume" : podUid !== uid;
 }
 
-/** Whoever is healthy is asked to vote at least once: it may have caught up while nobody looked. */
+/**
+ * Checks whether the learner has exceeded its time limit. A healthy learner gets at least one promotion attempt first,
+ * because it may have caught up while the operator was not observing it.
+ */
 function isOverdue({ observation, joining, pod }: LearnerContext, { startedMs, phase }: Operation): boolean {
   if (observation.nowMs - Math.max(startedMs, pod?.progressedMs ?? startedMs) < LEARNER_LIMIT_MS) return false;
   return ["Promote", "FinishReplace"].includes(phase) || !isHealthy(observation, joining);
@@ -104,7 +115,7 @@ function advanceLearner(context: LearnerContext, inFlight: Operation): Decision 
   return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.process, inFlight);
 }
 
-/** The server knows whether it has caught up, and refuses until then. */
+/** Requests the learner's promotion. The server refuses until the learner has caught up. */
 function promote({ joining, ordinal, name, replaced }: LearnerContext, inFlight: Operation): Decision {
   const message = `${name} has been catching up ${since(inFlight.startedMs)}, and will then be promoted`;
   if (!replaced) {

@@ -34,7 +34,10 @@ export function moveLeader(
   );
 }
 
-/** One that is up to date if there is one, so that it need not hand over again; the lowest ordinal, which leaves last. */
+/**
+ * Chooses the next leader. It prefers an up-to-date pod, which avoids a second transfer, and then the lowest ordinal,
+ * which is the last to be removed.
+ */
 function chooseTransferee(observation: QuorateObservation, from: HexId): Member | undefined {
   const isOutdated = (member: Member): number => (podAt(observation, member.ordinal)?.upToDate === true ? 0 : 1);
   return healthyVoters(observation)

@@ -67,7 +67,10 @@ function waitForQuorum(observation: Observation): Decision {
   return wait(isResuming ? "Resuming" : "QuorumLost", describe(observation), RETRY_MS.process, inFlight);
 }
 
-/** How many replicas give every member its pod. If the member list is unknown, the claims show which members exist. */
+/**
+ * Returns the number of replicas that gives every member a pod. If the member list is unknown, the claims show which
+ * members exist.
+ */
 function existingReplicas({ members = [], claims, cluster }: Observation): number {
   // During an adoption, the former EtcdCluster's claims may hold members too, and some of those claims may be gone.
   const isAdopting = cluster.adopt !== undefined;

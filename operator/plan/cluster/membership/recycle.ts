@@ -5,7 +5,7 @@ import type { Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import type { QuorateObservation } from "../quorum.ts";
 
-/** Whether the volume is that of a member that is none any more: such data never come back into the cluster. */
+/** Checks whether the pod's volume holds the data of a removed member. Such data can never rejoin the cluster. */
 export function holdsRemovedData({ members }: QuorateObservation, pod: Pod): boolean {
   const id = volumeMemberId(pod);
   return id !== undefined && !members.some((member) => member.id === id);

@@ -9,7 +9,10 @@ import { holdsRemovedData, recycle } from "./recycle.ts";
 import { neededReplicas } from "./replicas.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 
-/** So long a pod that is no member may run and not answer before its volume is given up: it may hold a removed member's data. */
+/**
+ * How long a pod without a member may run without responding before its volume is replaced. The volume may hold a
+ * removed member's data.
+ */
 const UNREACHABLE_LIMIT_MS = 600_000;
 
 /**
@@ -25,7 +28,10 @@ export function repair(observation: QuorateObservation): Decision | undefined {
   );
 }
 
-/** The member that the operation is about is gone; what runs in its pod may no longer be able to say who it was. */
+/**
+ * Replaces the volume of the operation's target after its member was removed. The pod's process may no longer be able
+ * to report which member it was.
+ */
 function finishRemoval(observation: QuorateObservation): Decision | undefined {
   const { members, pods, recorded } = observation;
   const inFlight = recorded.operation;
@@ -33,7 +39,7 @@ function finishRemoval(observation: QuorateObservation): Decision | undefined {
   const pod = pods.find(({ name }) => name === inFlight.target);
   if (!pod || pod.terminating || hasFreshVolume(pod) || pod.ordinal >= neededReplicas(observation)) return undefined;
   if (members.some(({ id }) => id === inFlight.memberId || id === volumeMemberId(pod))) return undefined;
-  // Leave to join is given to pods without data: whatever this very one has, it is the removed learner's.
+  // Only pods without data get a join permit, so any data in this pod belongs to the removed learner.
   if (pod.uid === inFlight.podUid) return recycle(observation, pod, inFlight);
   const hasNoMember = !members.some(({ ordinal }) => ordinal === pod.ordinal);
   const isLeaving = inFlight.phase === "RemoveMember" || inFlight.phase === "DeleteClaim";
@@ -45,7 +51,7 @@ function recycleDisposable(observation: QuorateObservation): Decision | undefine
   return pod && recycle(observation, pod, operationForPod(observation, pod));
 }
 
-/** Whether nothing is lost with the pod's volume, and it is in the way of a member to come. */
+/** Checks whether the pod's volume holds nothing of value and prevents a new member from joining. */
 function isDisposable(observation: QuorateObservation, pod: Pod): boolean {
   const { members, nowMs } = observation;
   if (pod.terminating || pod.ordinal >= neededReplicas(observation)) return false;
@@ -61,7 +67,9 @@ function operationForPod(observation: QuorateObservation, pod: Pod): Operation {
   return inFlight?.target === pod.name ? inFlight : operationFor(observation, "ScaleDown", pod.name);
 }
 
-/** Those beyond the wanted size are not replaced: they leave. */
+/**
+ * Replaces a voter that has lost its disk. Voters beyond the desired size are skipped, because they will be removed.
+ */
 function replaceLostVoter(observation: QuorateObservation): Decision | undefined {
   for (const { id, ordinal = Infinity } of voters(observation)) {
     const pod = podAt(observation, ordinal);

@@ -5,8 +5,8 @@ import { maxCreatablePods } from "../objects.ts";
 import type { QuorateObservation } from "../quorum.ts";
 
 /**
- * How many replicas the StatefulSet needs: the desired size, or more if a member still has a higher ordinal. `grow` and
- * `shrink` scale the StatefulSet to this number.
+ * Returns the number of replicas that the StatefulSet needs: the desired size, or more if a member still has a higher
+ * ordinal. `grow` and `shrink` scale the StatefulSet to this number.
  */
 export function neededReplicas(observation: QuorateObservation): number {
   return Math.max(observation.cluster.desired, memberReplicas(observation));
@@ -16,7 +16,10 @@ function memberReplicas({ members }: QuorateObservation): number {
   return Math.max(0, ...members.map(({ ordinal }) => (ordinal === undefined ? 0 : ordinal + 1)));
 }
 
-/** A StatefulSet that is made anew never has too few for the members: it would stop their pods. */
+/**
+ * Returns the most replicas that the StatefulSet may have now. A re-created StatefulSet always gets enough for the
+ * members, because it would otherwise stop their pods.
+ */
 function maxReplicas(observation: QuorateObservation): number {
   const { statefulSet } = observation;
   if (statefulSet) return statefulSet.firstUncertified ?? Infinity;
@@ -24,8 +27,8 @@ function maxReplicas(observation: QuorateObservation): number {
 }
 
 /**
- * More pods do no harm: whoever is not a member waits for leave. None is made before its certificate. What is in flight stays in
- * flight, as it is.
+ * Scales the StatefulSet up. Extra pods are harmless, because a pod that is not a member waits for a permit. No pod is
+ * created before its certificate exists. An operation in progress continues unchanged.
  */
 export function grow(observation: QuorateObservation): Decision | undefined {
   const needed = Math.min(neededReplicas(observation), maxReplicas(observation));
@@ -39,8 +42,9 @@ export function grow(observation: QuorateObservation): Decision | undefined {
 }
 
 /**
- * What belongs to no member, beyond the wanted size, goes: first the claim, which from then on only waits for its pod,
- * then the pod. In this order a crash or a change of mind between the two leaves no data of a removed member behind.
+ * Removes the claims and pods beyond the desired size that belong to no member. The claim is deleted first, and
+ * disappears once its pod is gone. With this order, neither a crash nor a spec change between the two steps leaves a
+ * removed member's data behind.
  */
 export function shrink(observation: QuorateObservation): Decision | undefined {
   const { claims, statefulSet } = observation;

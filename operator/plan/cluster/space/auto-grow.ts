@@ -6,7 +6,10 @@ const GROWTH_FACTOR = 1.5;
 
 const bytesOf = (size: string | undefined): number => quantityValue(size ?? 0) ?? 0;
 
-/** Computes `status.autoGrowSize`, from which the claims and then the quota follow. Undefined if `autoGrow` was never set. */
+/**
+ * Computes `status.autoGrowSize`, which determines the size of the claims and then the quota. Returns undefined if
+ * `autoGrow` was never set.
+ */
 export function autoGrowSize(observation: Observation): string | undefined {
   const { cluster, recorded } = observation;
   const smallest = smallestClaimSize(observation.claims, grantedRequest);
@@ -16,7 +19,7 @@ export function autoGrowSize(observation: Observation): string | undefined {
   return cluster.paused ? current : largest([current, nextSize(observation, bytesOf(current))]);
 }
 
-/** The smallest of a size among the cluster's own claims. */
+/** Returns the smallest size among the cluster's own claims. `sizeOf` selects the size to compare. */
 export function smallestClaimSize(
   claims: readonly Claim[],
   sizeOf: (claim: Claim) => string | undefined,
@@ -25,7 +28,9 @@ export function smallestClaimSize(
   return sizes.toSorted((a, b) => bytesOf(a) - bytesOf(b))[0];
 }
 
-/** A claim's request, as far as it was granted. A growth that was only requested can still be taken back. */
+/**
+ * Returns a claim's requested size, capped at its capacity. An expansion that was only requested can still be reverted.
+ */
 function grantedRequest({ size, capacity = size }: Claim): string | undefined {
   return bytesOf(capacity) < bytesOf(size) ? capacity : size;
 }
@@ -36,7 +41,7 @@ export function canStillGrow(observation: Observation): boolean {
   return sizedVoters(observation).some(({ dbSizeQuota }) => dbSizeQuota < Math.floor(limitBytes / 2));
 }
 
-/** The text of the event for a growth, or undefined if this status does not start one. */
+/** Returns the text of the expansion event, or undefined if `size` does not start an expansion. */
 export function growthNote(observation: Observation, size: string | undefined): string | undefined {
   const { claims, recorded } = observation;
   const requested = smallestClaimSize(claims, (claim) => claim.size);
@@ -48,7 +53,10 @@ export function growthNote(observation: Observation, size: string | undefined): 
   return needsMemory ? `${note}. The key index will not fit in memory: raise spec.resources.limits.memory` : note;
 }
 
-/** Lowering or removing the limit takes back a growth, down to the size that the members' quota needs. */
+/**
+ * Returns the part of the previous size that is retained. Lowering or removing the limit reverts an expansion, but not
+ * below the size that the members' quota needs.
+ */
 function retainedSize(observation: Observation): string | undefined {
   const { autoGrowSize: before } = observation.recorded;
   const { autoGrowLimit: limit } = observation.cluster;

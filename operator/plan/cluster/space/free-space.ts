@@ -8,8 +8,8 @@ const WORTHWHILE_SHARE = 0.2;
 const DISARM_SHARE = 0.9;
 
 /**
- * Defragments one member at a time, and then disarms NOSPACE. It never compacts, and never disarms another alarm.
- * The members serve throughout, so the status keeps the reason and the message of `rest`.
+ * Defragments one member at a time, and then disarms NOSPACE. It never compacts, and never disarms another alarm. The
+ * members serve throughout, so the status keeps the reason and the message of `decision`.
  */
 export function freeSpace(observation: QuorateObservation, decision: Decision): Decision {
   const members = sizedVoters(observation);
@@ -17,7 +17,7 @@ export function freeSpace(observation: QuorateObservation, decision: Decision): 
   const isBusyOrUnknown = members.some(({ space }) => space?.isDefragmenting !== false);
   if (observation.cluster.defragment !== "Automatic" || isBusyOrUnknown) return decision;
   const isBlocked = members.some(hasNoSpaceAlarm);
-  // A change that waits may do so for ever, and must not keep writes blocked.
+  // Another change may wait indefinitely, and must not keep writes blocked meanwhile.
   if (decision.step.kind !== "None" && !(isBlocked && decision.step.kind === "Wait")) return decision;
 
   const due = members.filter((member) => member.healthy && isWorthDefragmenting(member, isBlocked));

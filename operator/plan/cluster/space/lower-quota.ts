@@ -12,7 +12,10 @@ const REASONS = {
 /** The change that lowers the quota. */
 type Change = keyof typeof REASONS;
 
-/** Says why the data does not fit a lower quota, or returns undefined if it does. One member over its quota stops all writes. */
+/**
+ * Returns the reason why the data does not fit a lower quota, or undefined if it fits. One member over its quota stops
+ * all writes.
+ */
 export function dataTooLarge(observation: Observation, change: Change, quotaBytes = Infinity): string | undefined {
   const sizes = overQuota(observation, "dbSizeInUse", quotaBytes).map(({ dbSizeInUse }) => dbSizeInUse);
   if (sizes.length === 0) return undefined;
@@ -20,7 +23,7 @@ export function dataTooLarge(observation: Observation, change: Change, quotaByte
   return `the data would use ${share}, and must be below 80%: increase ${REASONS[change].field}, or delete keys and compact`;
 }
 
-/** Defragments the members, one at a time, whose data fits a lower quota while their database does not. */
+/** Defragments, one at a time, the members whose data fits a lower quota but whose database size does not. */
 export function defragmentToFit(
   observation: Observation,
   inFlight: Operation & { readonly type: Change },

@@ -1,7 +1,7 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
-/** The share of the quota from which the operator warns, defragments and grows the volumes. */
+/** The share of the quota at which the operator warns, defragments and expands the volumes. */
 export const LOW_SPACE_SHARE = 0.8;
 
 const MEBIBYTE = 2 ** 20;

@@ -1,7 +1,7 @@
 import type { MemberSpace } from "../../../types/cluster/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
-/** Names the cause of a NOSPACE alarm that the pod `full` reports, and the remedy. */
+/** Describes the cause of the NOSPACE alarm that `alarmedPod` reports, and the remedy. */
 export function noSpaceText({ cluster, pods }: Observation, alarmedPod: Pod): string {
   const outOfMemory = pods.find((pod) => spaceOf(pod)?.isMemoryFull === true);
   if (outOfMemory)

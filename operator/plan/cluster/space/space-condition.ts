@@ -4,11 +4,11 @@ import type { Observation } from "../observation.ts";
 import { canStillGrow } from "./auto-grow.ts";
 import { LOW_SPACE_SHARE, percentText, shareInUse, sizedVoters, sizeText, type SizedVoter } from "./member-space.ts";
 
-/** Once True, the condition stays so down to this share, so that it does not flap. */
+/** Once True, the condition stays True until the usage drops below this share, so that it does not flap. */
 const RELIEF_SHARE = 0.75;
-/** A growth that has not finished by this share needs attention. */
+/** An expansion that has not finished when the usage reaches this share needs attention. */
 const OVERDUE_SHARE = 0.9;
-/** History counts as a cause from this share of the stored revisions. */
+/** History counts as a cause if old revisions exceed this share of the stored revisions. */
 const HISTORY_SHARE = 0.2;
 
 type Update = ConditionUpdate<"SpaceLow"> & { readonly reason: ClusterReason };
@@ -43,7 +43,10 @@ function growthAdvice({ cluster }: Observation, canGrow: boolean): string {
     : "check the PVCs' events and the Progressing condition, because the growth has not finished";
 }
 
-/** For a member that does not count its revisions, history is the likely cause unless something compacts it. */
+/**
+ * Suggests discarding old revisions if they are a cause. If the member does not report its revision count, they are
+ * assumed to be the cause unless auto-compaction is enabled.
+ */
 function historyAdvice({ cluster }: Observation, { space }: SizedVoter): string | undefined {
   const compacts = cluster.hasAutoCompaction === true;
   const isHistory = space ? space.oldRevisions > HISTORY_SHARE * (space.keys + space.oldRevisions) : !compacts;

@@ -20,9 +20,9 @@ import { failingPods } from "./failing-pods.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
-/** Nothing is left to do. */
+/** The reasons that mean that the operator has nothing left to do. */
 const IDLE_REASONS: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated", "TakeOverHolding"]);
-/** What stands still until a person, or fate, does something about it. */
+/** The reasons that mean that the cluster makes no progress until a user acts or the cause disappears. */
 export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
   "TlsNeeded",
@@ -43,7 +43,7 @@ export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "ClusterIDMismatch",
   "LearnerStuck",
 ]);
-/** What is wrong with a cluster although its voters may all be well. */
+/** The reasons that make a cluster Degraded even if all its voters are healthy. */
 export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "BootstrapInterrupted",
   "AdoptionBlocked",
@@ -74,7 +74,7 @@ export function clusterConditions(observation: Observation, decision: Decision):
   ];
 }
 
-/** While the operator is told to leave a cluster alone, only whether it serves counts. */
+/** Computes the Ready condition. For a paused cluster, it depends only on whether the cluster serves. */
 function ready(observation: Observation, decision: Decision): Update {
   const type = "Ready";
   const { reason } = decision;
@@ -110,7 +110,10 @@ function isLearner(process: Process): boolean {
   return process.kind === "Running" && process.isLearner;
 }
 
-/** What is refused comes first: the rest may go on, and still the cluster does not become what the spec says. */
+/**
+ * Computes the Progressing condition. A refusal takes precedence, because the cluster cannot match its spec even if
+ * other steps continue.
+ */
 function progressing(observation: Observation, { step, reason, message }: Decision): Update {
   const refusal = refusalSummary(observation, reason);
   if (refusal) {
@@ -118,7 +121,7 @@ function progressing(observation: Observation, { step, reason, message }: Decisi
     const fullMessage = isOnlyMessage ? refusal.message : `${refusal.message}; meanwhile: ${message}`;
     return { type: "Progressing", status: "False", reason: refusal.reason, message: fullMessage };
   }
-  // An object that is applied on the way says nothing about the course that the cluster is on.
+  // Applying an object along the way does not mean that the cluster is making progress.
   const isWaiting = ["Wait", "ApplyObject", "Defragment", "DisarmNoSpace"].includes(step.kind);
   const isIdle = step.kind === "None" && reason !== "ExpandingVolumes";
   const isAtRest =

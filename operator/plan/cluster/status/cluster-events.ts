@@ -10,7 +10,7 @@ import { growthNote } from "../space/auto-grow.ts";
 /** A Kubernetes event to record on an EtcdCluster. */
 export interface ClusterEvent {
   readonly reason: EventReason;
-  /** What was done about it, in one CamelCase word. */
+  /** The action that the operator took, as one CamelCase word. */
   readonly action: string;
   readonly note: string;
 }
@@ -28,7 +28,7 @@ export function clusterEvents(
   const action = decision.step.kind;
   const events = [
     ...sizeEvents(observation, before),
-    // Without a member list nobody knows who has come or gone.
+    // Without a member list, it is unknown which members have joined or left.
     ...(observation.members ? memberEvents(before, now.members ?? []) : []),
     ...conditionEvents(before, now),
     ...tlsEvents(before, now),
@@ -65,7 +65,7 @@ function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): 
     const promotionNote = `${row.name}: member ${row.id ?? ""} became a voter`;
     if (earlier?.id !== undefined && earlier.id !== row.id && isVoter(earlier))
       return [["MemberReplaced", `${promotionNote}, replacing ${earlier.id}`]];
-    // While the successor learns, the table shows it already, and no longer whom it replaces.
+    // While the successor is a learner, the row already shows it instead of the member that it replaces.
     const isSuccessor = operation?.type === "Replace" && operation.target === row.name;
     return isSuccessor
       ? [["MemberReplaced", `${promotionNote}, replacing the member that lost its disk`]]
@@ -82,8 +82,8 @@ function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): 
 }
 
 /**
- * Whether the previous status shows that a voter did not vote then. Rows have no role while there is no quorum, and
- * hibernation removes them, so a missing role proves nothing.
+ * Checks whether the previous status shows that this member was not yet a voter. Rows have no role while there is no
+ * quorum, and hibernation removes them, so a missing role proves nothing.
  */
 function isNewVoter(before: EtcdClusterStatus, { id }: MemberStatus, earlier: MemberStatus | undefined): boolean {
   const { operation, seed, voters, members = [] } = before;
@@ -110,7 +110,7 @@ function conditionEvents(before: EtcdClusterStatus, now: EtcdClusterStatus): rea
     const current = now.conditions?.find((condition) => condition.type === type);
     if (!current || current.status === previous?.status) return [];
     if (current.status === "True") {
-      // A quorum that was never there was not lost before.
+      // Report QuorumRestored only if the quorum was lost, not when it first forms.
       return type === "QuorumHealthy" && previous?.reason !== "QuorumLost" ? [] : [[whenTrue, current.message]];
     }
     if (!previous || (type === "QuorumHealthy" && current.reason !== "QuorumLost")) return [];
@@ -126,7 +126,7 @@ const START_EVENTS: Readonly<Partial<Record<string, EventReason>>> = {
   Delete: "DeletionStarted",
 };
 
-/** Told once each time that they become the reason. */
+/** The reasons that cause one event each time that they become the current reason. */
 const PROBLEM_REASONS = [
   "LoginRequired",
   "BootstrapInterrupted",
@@ -165,7 +165,10 @@ function decisionEvents(
   return events;
 }
 
-/** While something is refused, that is what `Progressing` tells, and `Degraded` has the trouble. */
+/**
+ * Checks whether a condition has just changed to this reason. While a step is refused, `Progressing` reports the
+ * refusal, and the problem appears in `Degraded` instead.
+ */
 function isNewReason(reason: EventReason, before: EtcdClusterStatus, now: EtcdClusterStatus): boolean {
   const conditionType = ["Progressing", "Degraded"].find(
     (type) => findCondition(now.conditions, type)?.reason === reason,

@@ -27,7 +27,7 @@ export interface StatusOptions {
 /**
  * Computes the complete status of an EtcdCluster from the observation and the decision. The status includes the
  * decision's operation, so that it is recorded before the step begins. Facts that earlier steps recorded, such as the
- * cluster id and the seed, are carried over unchanged.
+ * cluster ID and the seed, are carried over unchanged.
  */
 export function clusterStatus(
   observation: Observation,
@@ -130,8 +130,8 @@ function endpointsStatus(
 }
 
 /**
- * Counts the members' plaintext client connections while TLS is Optional. The previous count, `kept`, is reused if it
- * is positive, which saves a write. A previous zero is never reused, because it could hide a client.
+ * Counts the members' plaintext client connections while TLS is Optional. `previousCount` is reused if it is positive,
+ * which saves a write. A previous zero is never reused, because it could hide a client.
  */
 function plaintextConnections(
   { cluster, pods }: Observation,

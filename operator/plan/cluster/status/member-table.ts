@@ -36,7 +36,7 @@ function row(observation: Observation, ordinal: number, name: string, before: Me
   const phase = phaseOf(pod);
   const healthy = member ? isHealthy(observation, member) : isHealthyButRequiresLogin(pod);
   const role = member && roleOf(observation, member);
-  // Who the members are is not known without a quorum: what was known stays.
+  // Without a quorum the member list is unknown, so the last known ID is kept.
   const id = member?.id ?? (observation.members ? undefined : (before?.id ?? (pod && volumeMemberId(pod))));
   const lastTransitionTime = before?.phase === phase ? before.lastTransitionTime : timestamp(observation.nowMs);
   return {
@@ -52,7 +52,7 @@ function row(observation: Observation, ordinal: number, name: string, before: Me
   };
 }
 
-/** What a recovery needs to know of a member that is out of touch. */
+/** Returns the last known facts that a recovery needs about an unreachable member. */
 function lastKnown({ members, nowMs }: Observation, before: MemberStatus): Partial<MemberStatus> {
   const lastContactTime = before.healthy ? timestamp(nowMs) : before.lastContactTime;
   return {
@@ -105,13 +105,19 @@ function runningFields(pod: Pod | undefined): Partial<MemberStatus> {
   };
 }
 
-/** Other pods may share the disk, and an exact figure would then change the status of an idle cluster. */
+/**
+ * Rounds up to two significant digits. Other pods may share the disk, and an exact figure would then change the status
+ * of an idle cluster.
+ */
 function roundedUp(bytes: number): number {
   const unit = 10 ** Math.max(0, String(bytes).length - 2);
   return Math.ceil(bytes / unit) * unit;
 }
 
-/** The rows with the numbers of before where only those have moved: they grow all the time, and nobody is to be woken for it. */
+/**
+ * Returns the rows with the previous sizes, revision and Raft index for each member that is still running. These
+ * numbers change constantly, and should not trigger a status write that wakes up watchers.
+ */
 export function withPreviousStats(
   rows: readonly MemberStatus[],
   previous: readonly MemberStatus[] = [],

@@ -3,7 +3,7 @@ import type { ClusterEvent } from "./cluster-events.ts";
 import type { Decision } from "../decision.ts";
 import type { Step } from "../step.ts";
 
-/** Events of steps that show in no table afterwards. */
+/** The events for steps whose effect cannot be derived from the status afterward. */
 const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   TakeObjects: "ObjectsAdopted",
   GrantAdopt: "MemberAdopted",

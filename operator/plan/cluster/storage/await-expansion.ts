@@ -7,8 +7,8 @@ import type { Expansion } from "./claim-state.ts";
 const STALLED_AFTER_MS = 300_000;
 
 /**
- * Reports the volumes that are smaller than the spec asks for. Only the storage provider can finish an expansion, and it
- * may never do so. The decision therefore has no step, and does not hold up defragmentation.
+ * Reports the volumes that are smaller than the spec requests. Only the storage provider can finish an expansion, and
+ * it may never do so. The decision therefore has no step, and does not block defragmentation.
  */
 export function awaitExpansion(observation: Observation): Decision | undefined {
   const unfinished = observation.claims.flatMap(({ ordinal, isOwned, terminating, capacity = "", expansion }) => {
@@ -25,7 +25,10 @@ export function awaitExpansion(observation: Observation): Decision | undefined {
     : { step, reason: "ExpandingVolumes", message: `waiting for the volumes to expand: ${states.join("; ")}` };
 }
 
-/** A request that the operator did not make has no time, but the cluster has not been Ready since then. */
+/**
+ * Checks whether an expansion has failed or timed out. A request that the operator did not make has no timestamp, so
+ * the time at which the cluster stopped being Ready is used instead.
+ */
 function isStalled({ nowMs, recorded }: Observation, { stage, sinceMs = 0 }: Expansion): boolean {
   if (stage === "Unrequested") return false;
   return stage === "Failed" || nowMs - Math.max(sinceMs, recorded.unreadySinceMs ?? nowMs) >= STALLED_AFTER_MS;

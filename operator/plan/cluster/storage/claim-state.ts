@@ -3,7 +3,7 @@ export interface UnboundClaim {
   /** Pending or Lost. */
   readonly phase: string;
   readonly className?: string;
-  /** What the claim's events say about it. */
+  /** The explanation from the claim's events. */
   readonly report?: string;
 }
 
@@ -19,6 +19,6 @@ export interface Expansion {
   readonly stage: "Unrequested" | "Requested" | "FileSystemPending" | "Failed";
   /** When the operator requested the size, or when the claim's resize conditions last changed if that is later. */
   readonly sinceMs?: number;
-  /** What the claim's conditions and events say about it. */
+  /** The explanation from the claim's conditions and events. */
   readonly report?: string;
 }

@@ -53,7 +53,10 @@ export function renewVolumes(observation: QuorateObservation): Decision | undefi
   );
 }
 
-/** The phase RemoveMember takes the pod out of the client Service. The time limit for the new volume runs from then. */
+/**
+ * Removes the voter. Recording the phase RemoveMember first takes the pod out of the client Service, and starts the
+ * time limit for the new volume.
+ */
 function remove(
   observation: QuorateObservation,
   { voter, ordinal }: Candidate,
@@ -84,7 +87,10 @@ export function discardSuperseded(observation: QuorateObservation): Decision | u
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "RenewingVolume", message, inFlight);
 }
 
-/** An unhealthy voter comes first, because its old volume may be what keeps it from running. The leader comes last. */
+/**
+ * Lists the voters whose volumes have to be replaced. An unhealthy voter comes first, because its old volume may be
+ * what keeps it from running. The leader comes last.
+ */
 function candidates(observation: QuorateObservation): readonly Candidate[] {
   const leader = currentLeader(observation);
   const rank = ({ voter }: Candidate): number =>
@@ -100,7 +106,7 @@ function candidates(observation: QuorateObservation): readonly Candidate[] {
     .toSorted((a, b) => rank(a) - rank(b) || a.ordinal - b.ordinal);
 }
 
-/** What a person has to change before the renewal can go on. */
+/** Describes what a user has to change before the renewal can continue, if anything. */
 function renewalObstacle(observation: QuorateObservation, next: Candidate): string | undefined {
   if (voters(observation).length < MIN_VOTERS)
     return "a renewal needs three members: set spec.replicas to 3, and scale down afterwards";
@@ -118,7 +124,7 @@ function renewalObstacle(observation: QuorateObservation, next: Candidate): stri
   return `the PVC of ${pod} is being deleted: delete that pod, so that the operator replaces its member first`;
 }
 
-/** What has to happen by itself before the member can leave. */
+/** Describes a condition that must resolve on its own before the member can leave, if there is one. */
 function pendingPrecondition(observation: QuorateObservation, next: Candidate): string | undefined {
   const { statefulSet } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true)

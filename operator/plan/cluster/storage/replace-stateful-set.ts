@@ -9,21 +9,28 @@ import { dataTooLarge } from "../space/lower-quota.ts";
 
 const MESSAGE = "replacing the StatefulSet to change its claim template; the pods keep running";
 
-/** Deletes a StatefulSet whose immutable claim template is outdated, and leaves its pods. `adoptPods` makes the next one. */
+/**
+ * Deletes a StatefulSet whose immutable claim template is outdated, and leaves its pods running. `adoptPods` creates
+ * the next one.
+ */
 export function replaceStatefulSet(observation: QuorateObservation): Decision | undefined {
   const { statefulSet } = observation;
-  // The next StatefulSet would have the pod template of an operator upgrade before this cluster's turn.
+  // A new StatefulSet would get the upgraded operator's pod template while another cluster is still due to upgrade
+  // first.
   if (statefulSet?.hasOutdatedClaimTemplate !== true || precedingUpgrade(observation) !== undefined) return undefined;
   const sizeProblem =
     dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ?? templateTooSmall(observation);
   if (sizeProblem !== undefined) return undefined;
-  // Kubernetes deletes a pod that a StatefulSet adopts while it is being deleted itself.
+  // If a StatefulSet adopts a pod while the StatefulSet is being deleted, Kubernetes deletes that pod too.
   if (!statefulSet.templateObserved || observation.pods.some(isRunningOrphan))
     return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));
   return keepingOperation(observation, act({ kind: "DeleteStatefulSet" }, "ApplyingObjects", MESSAGE));
 }
 
-/** Gives pods without a StatefulSet a new one. It goes first, because the other rules stop pods through the StatefulSet. */
+/**
+ * Creates a StatefulSet for pods that have none. This rule runs first, because the other rules stop pods through the
+ * StatefulSet.
+ */
 export function adoptPods(observation: Observation): Decision | undefined {
   const { statefulSet, pods } = observation;
   if (statefulSet?.isOrphaning === true)

@@ -15,7 +15,7 @@ const IMPORT_ADVICE = 'use "kubectl kvorum import" instead';
 
 type Running = Extract<SourceMember, { readonly kind: "Running" }>;
 
-/** Begins the takeover if the source and the spec allow it. A refusal has changed nothing in the source. */
+/** Begins the takeover if the source and the spec allow it. If they do not, the source is left unchanged. */
 export function beginTakeOver(observation: Observation, takeOver: TakeOver): Decision {
   const members = sourceMembers(observation);
   const running = members.flatMap(({ id, name, source }) =>
@@ -67,7 +67,10 @@ function specRefusal({ cluster }: Observation, takeOver: TakeOver, running: read
   return sizeRefusal(cluster.desired, running.length);
 }
 
-/** With as many members as the source, stopping the source would lose the quorum. */
+/**
+ * Returns an error message unless this cluster outnumbers the source. Otherwise, stopping the source would lose the
+ * quorum.
+ */
 export function sizeRefusal(desired: number, sourceSize: number): string | undefined {
   if (desired > sourceSize) return undefined;
   if (sourceSize >= MAX_REPLICAS)

@@ -6,7 +6,10 @@ import type { Member, Observation } from "../observation.ts";
 import { majority, type QuorateObservation } from "../quorum.ts";
 import { UNRESPONSIVE_LIMIT_MS, sourceMemberProblem, sourceMembers } from "./source-members.ts";
 
-/** Takes this cluster's members out of the source, one at a time, and then deletes their pods and claims. */
+/**
+ * Reverts a takeover: removes this cluster's members from the source, one at a time, and then deletes their pods and
+ * claims.
+ */
 export function giveBack(observation: QuorateObservation): Decision {
   const stopping = (): Decision | undefined => {
     const hasLeftovers = observation.pods.length > 0 || observation.claims.some(({ isOwned }) => isOwned);
@@ -20,15 +23,16 @@ export function giveBack(observation: QuorateObservation): Decision {
   );
 }
 
-/** Members that have left cannot be adopted, so their claims go whatever the deletion policy says. */
+/** Deletes the claims regardless of the deletion policy, because removed members cannot be adopted. */
 function discardVolumes(observation: QuorateObservation): Decision | undefined {
   const decision = shrink({ ...observation, cluster: { ...observation.cluster, desired: 0 } });
   return decision && { ...decision, reason: "GivingBack" };
 }
 
 /**
- * A deleted cluster gives back first, because the source has no quorum without its members. So does one that is deleted with
- * `--cascade=orphan`: the objects look the same after a foreground deletion, which removes only their first owner.
+ * Reverts the takeover before the cluster is deleted, because the source has no quorum without this cluster's members.
+ * This also applies to `--cascade=orphan`, which cannot be told apart from a foreground deletion that has removed only
+ * the objects' first owner.
  */
 export function giveBackBeforeDeletion(observation: Observation): Decision | undefined {
   const { takeOver, cluster, members, pods, nowMs } = observation;
@@ -57,7 +61,7 @@ export function noDataMessage({ takeOver, claims }: Observation): string | undef
     : undefined;
 }
 
-/** The step that ends a takeover. */
+/** Builds the decision that ends a takeover. */
 export function endTakeOver(phase: "Finished" | "GivenBack"): Decision {
   if (phase === "Finished") return act({ kind: "EndTakeOver", phase }, "TakingOver", "the takeover has finished");
   return act({ kind: "EndTakeOver", phase }, "GivingBack", "the etcd has only its own members again");
@@ -68,7 +72,10 @@ function hasMajority(observation: Observation, predicate: (voter: Member) => boo
   return voters.filter(predicate).length >= majority(voters.length);
 }
 
-/** Undefined once no member of this cluster is left. The server refuses a removal that would lose the quorum. */
+/**
+ * Removes the next of this cluster's members from the source, or returns undefined if none is left. The server refuses
+ * a removal that would lose the quorum.
+ */
 function leaveSource(observation: QuorateObservation, remedy: string): Decision | undefined {
   const rank = (member: Member): number => Number(!member.isLearner) + Number(isHealthy(observation, member));
   const [leaver] = observation.members

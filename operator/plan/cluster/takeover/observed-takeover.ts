@@ -1,14 +1,17 @@
 import type { HexId } from "../../../types/hex-id.ts";
 import type { TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.ts";
 
-/** A takeover that `spec.bootstrap.takeOver` asks for and that has not finished. The etcd that it joins is the source. */
+/**
+ * An unfinished takeover that `spec.bootstrap.takeOver` requests. The etcd that this cluster joins is called the
+ * source.
+ */
 export interface TakeOver {
   readonly goal: TakeOverSpec["goal"];
-  /** Whether the status records it. Until then, nothing in the source has been changed. */
+  /** Whether the status records the takeover. Until it does, nothing in the source has been changed. */
   readonly isBegun: boolean;
   /** Why the operator cannot list the source's members, or cannot log in there. */
   readonly trouble?: string;
-  /** Until it has begun: whether the source has authentication enabled. */
+  /** Whether the source has authentication enabled. Set only before the takeover begins. */
   readonly hasAuth?: boolean;
   /** The settings that this cluster's members get. */
   readonly release: "v3.6" | "v3.7";
@@ -16,7 +19,7 @@ export interface TakeOver {
   readonly hasTlsMode: boolean;
 }
 
-/** What a member of the source says about itself. */
+/** The state that a member of the source reports. */
 export type SourceMember =
   | {
       readonly kind: "Running";

@@ -1,14 +1,17 @@
 import type { Member, Observation } from "../observation.ts";
 
-/** A member of the source that is only restarting should not be removed: some images then join again as a new voter. */
+/**
+ * How long a member of the source must be unresponsive to count as stopped. A member that is only restarting should not
+ * be removed, because some images then rejoin as a new voter.
+ */
 export const UNRESPONSIVE_LIMIT_MS = 15_000;
 
-/** The members that are not pods of this cluster. */
+/** Returns the members that are not pods of this cluster. */
 export function sourceMembers({ members = [] }: Observation): readonly Member[] {
   return members.filter(({ ordinal }) => ordinal === undefined);
 }
 
-/** What is wrong with a member of the source. Undefined if nothing is. */
+/** Describes what is wrong with a member of the source, or returns undefined if it is healthy. */
 export function sourceMemberProblem({ id, name, source }: Member): string | undefined {
   const label = name === "" ? `member ${id}` : name;
   if (!source) return `member ${id} is not a pod of this cluster`;

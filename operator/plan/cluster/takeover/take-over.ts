@@ -17,8 +17,9 @@ import type { TakeOver } from "./observed-takeover.ts";
 import { UNRESPONSIVE_LIMIT_MS, sourceMembers } from "./source-members.ts";
 
 /**
- * Plans a takeover: this cluster's members join a running etcd, hold beside its members, and then either replace them or
- * leave again. It replaces every other rule about pods and members, so maintenance, rollouts and restores wait for its end.
+ * Plans a takeover: this cluster's members join a running etcd, run beside its members, and then either replace them or
+ * leave again. This rule overrides every other rule about pods and members, so maintenance, rollouts and restores wait
+ * until the takeover ends.
  */
 export function takeOver(observation: Observation): Decision | undefined {
   const { takeOver: request, cluster, members } = observation;
@@ -93,7 +94,10 @@ function tooFewReplicas(observation: QuorateObservation): Decision | undefined {
     : wait("TakeOverBlocked", tooFew, RETRY_MS.pod, observation.recorded.operation);
 }
 
-/** Joining again would start a fight with whatever removes the members. */
+/**
+ * Blocks the takeover if another tool has removed one of this cluster's members. If the member rejoined, that tool
+ * would remove it again.
+ */
 function blockOnExternalRemoval(observation: QuorateObservation): Decision | undefined {
   const { pods, cluster, recorded } = observation;
   const pod = pods.find((candidate) => {
@@ -112,7 +116,10 @@ function blockOnExternalRemoval(observation: QuorateObservation): Decision | und
   return wait("TakeOverBlocked", message, RETRY_MS.pod, recorded.operation);
 }
 
-/** etcd's members cannot replace a member in one joint change, so a member that has lost its disk leaves and joins again. */
+/**
+ * Removes a voter that has lost its disk, so that its pod can join again. etcd's members cannot replace a member in one
+ * joint change.
+ */
 function removeLostVoter(observation: QuorateObservation): Decision | undefined {
   for (const { id, ordinal } of voters(observation)) {
     const pod = podAt(observation, ordinal);
