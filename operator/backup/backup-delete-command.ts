@@ -4,14 +4,14 @@ import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 import { readStoredManifest } from "./operations/stored-manifest.ts";
 
-/** What `kvorum-operator backup-delete` is told. */
+/** The flags of `kvorum-operator backup-delete`. */
 export interface BackupDeleteFlags extends StoreFlags {
   readonly key: string;
-  /** UID of the EtcdBackup: a snapshot that another one has stored is kept. */
+  /** The UID of the EtcdBackup. A snapshot that a different EtcdBackup stored is not deleted. */
   readonly backupUid?: string | undefined;
 }
 
-/** Deletes one stored backup; one that is gone already is deleted. */
+/** Deletes one stored backup. It also succeeds if the backup does not exist. */
 export function backupDelete(flags: BackupDeleteFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, { log }) => {
     const store = await open();

@@ -8,7 +8,7 @@ import { runJob } from "./job/run-job.ts";
 /** The result has to fit into a termination message. */
 const MAX_CAUSE_LENGTH = 500;
 
-/** What `kvorum-operator backup-find` is told. */
+/** The flags of `kvorum-operator backup-find`. */
 export interface BackupFindFlags extends StoreFlags {
   readonly namespace: string;
   readonly cluster: string;
@@ -21,7 +21,7 @@ export function backupFind(flags: BackupFindFlags, environment: JobEnvironment):
     const store = await open();
     const { manifest, others, skipped } = await findLatestBackup(store, flags, log);
     const { key, sha256, revision, clusterID, clusterUID, completedAt } = manifest;
-    // Credentials that may read only the backups are enough for a restore.
+    // Ignore failures, because a restore must work with credentials that can read only the backups.
     const catalogs = await readCatalogs(store, { ...flags, clusterUid: clusterUID }).catch(() => []);
     const catalog = catalogs.find(({ timeline }) => timeline.clusterId === clusterID);
     const archivedRevision = catalog && windowsOf(catalog).findLast(({ last }) => last > revision)?.last;

@@ -8,24 +8,24 @@ import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 import { takeBackup } from "./operations/take-backup.ts";
 
-/** What `kvorum-operator backup-upload` is told. */
+/** The flags of `kvorum-operator backup-upload`. */
 export interface BackupUploadFlags extends StoreFlags {
-  /** As `snapshotKey` makes it. */
+  /** The snapshot's key, in the format of `snapshotKey`. */
   readonly key: string;
-  /** Client URLs of members by which the cluster can be reached; a healthy follower among them is taken. */
+  /** The client URLs of the cluster's members. A healthy follower among them is preferred. */
   readonly endpoints: readonly string[];
-  /** The volume of a member that does not run, instead of endpoints. */
+  /** The volume of a stopped member, to read instead of `endpoints`. */
   readonly dataDir?: string | undefined;
-  /** The moment to rebuild from the archive, instead of endpoints. */
+  /** The point in time to rebuild from the archive, instead of reading from `endpoints`. */
   readonly fromArchive?: ArchiveTarget | undefined;
-  /** Where members tell their release. */
+  /** The port on which members report their release. */
   readonly peerPort: number;
   readonly backup: string;
   readonly backupUid?: string | undefined;
   readonly clusterUid: string;
-  /** Id in hex that the members must have, if it is known. */
+  /** The cluster ID, in hex, that the members must have, if it is known. */
   readonly clusterId?: string | undefined;
-  /** Whether the member is taken as it is, without a quorum behind it. */
+  /** Whether to take the snapshot from the member even if it has no quorum. */
   readonly alone?: boolean;
   /** Not needed for endpoints without TLS. */
   readonly tls?: ClientTls | undefined;
@@ -69,7 +69,8 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       throw external ? toExternalEtcdError(error) : error;
     });
     const sourceRevision = external ? await currentRevision(flags.endpoints, credentials) : undefined;
-    // A recipient may have two thousand characters, more than is left in a container's last words.
+    // Omit the recipient. It can have two thousand characters, which is more than the space left in the termination
+    // message.
     const { encryptedFor: _, ...reportedFields } = manifest;
     return {
       ok: true,
@@ -81,7 +82,10 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
   });
 }
 
-/** Another attempt with the same credentials would be refused too. */
+/**
+ * Converts a certificate or login failure of an external etcd into a permanent error, because a retry with the same
+ * credentials would fail too.
+ */
 function toExternalEtcdError(error: unknown): unknown {
   const { code, message } = toJobError(error);
   if (code === "NoHealthyMember" && isCertificateRefusal(message)) {
@@ -94,7 +98,7 @@ function toExternalEtcdError(error: unknown): unknown {
   return new JobError("LoginRefused", `${message.replaceAll("; take the backup again", "")}: ${remedy}`);
 }
 
-/** On the same host as the client URL, and as secure. */
+/** Returns the peer URL with the same host and scheme as the client URL. */
 function toPeerUrl(endpoint: string, peerPort: number): string {
   return `${endpoint.replace(/:\d+\/?$/, "")}:${String(peerPort)}`;
 }

@@ -3,7 +3,7 @@ import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 import { verifyBackup } from "./operations/verify-backup.ts";
 
-/** What `kvorum-operator backup-verify` is told. */
+/** The flags of `kvorum-operator backup-verify`. */
 export interface BackupVerifyFlags extends StoreFlags {
   readonly key: string;
   readonly sha256?: string | undefined;
@@ -11,7 +11,7 @@ export interface BackupVerifyFlags extends StoreFlags {
   readonly keepFolder?: string | undefined;
 }
 
-/** Reads one stored snapshot to its end and compares it with its manifest. */
+/** Reads one stored snapshot in full and compares it with its manifest. */
 export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, dependencies) => {
     const { key, sha256, encryptionKeyFile: keyFile, workFolder, keepFolder } = flags;

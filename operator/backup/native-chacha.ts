@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv } from "node:crypto";
 
 const [CIPHER, TAG_BYTES] = ["chacha20-poly1305", 16] as const;
 
-/** Seals or opens one message. A sealed message is the ciphertext followed by its tag. */
+/** Encrypts or decrypts one message. A sealed message is the ciphertext followed by its tag. */
 export interface MessageCipher {
   encrypt(plaintext: Uint8Array): Uint8Array;
   /** Throws if the message has been changed. */
@@ -10,8 +10,9 @@ export interface MessageCipher {
 }
 
 /**
- * ChaCha20-Poly1305 from OpenSSL, with the interface of @noble/ciphers. The build gives it to age-encryption for the content of a
- * file, because the JavaScript cipher would take a quarter of a backup's time. The library still defines the format.
+ * Returns OpenSSL's ChaCha20-Poly1305, with the interface of @noble/ciphers. The build makes age-encryption use it for
+ * the content of a file, because the JavaScript cipher would take a quarter of a backup's time. The library still
+ * defines the format.
  */
 export function chacha20poly1305(key: Uint8Array, nonce: Uint8Array): MessageCipher {
   const options = { authTagLength: TAG_BYTES };

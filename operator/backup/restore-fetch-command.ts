@@ -4,24 +4,27 @@ import { restoreFetch } from "./restore/restore-fetch.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 
-/** What `kvorum-operator restore-fetch` is told. */
+/** The flags of `kvorum-operator restore-fetch`. */
 export interface RestoreFetchFlags extends StoreFlags {
   readonly key: string;
   readonly sha256?: string | undefined;
   readonly dataDir: string;
   readonly clusterUid: string;
-  /** The template is the same for all pods: in any other one there is nothing to do. */
+  /** The name of the pod to restore. All pods share one template, so the command does nothing in any other pod. */
   readonly seedPod: string;
   readonly pod: string;
   readonly peerHostSuffix: string;
   readonly peerPort: number;
-  /** The volume holds data of a cluster that is to get others: they are made beside them. */
+  /**
+   * Whether this is an in-place restore. The volume then holds the cluster's current data, and the new data is written
+   * beside it.
+   */
   readonly replace?: boolean;
-  /** With `replace`: the highest revision that the operator has seen of that cluster. */
+  /** With `replace`, the highest revision that the operator has observed in that cluster. */
   readonly seenRevision?: number;
 }
 
-/** Fills the volume of a new cluster's first member with a stored snapshot. */
+/** Restores a stored snapshot onto the volume of a new cluster's first member. */
 export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, dependencies) => {
     const { key, sha256, dataDir, clusterUid, seedPod, pod, peerHostSuffix, peerPort } = flags;

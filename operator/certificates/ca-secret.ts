@@ -11,13 +11,13 @@ import {
   type SecretData,
 } from "./secret-data.ts";
 
-/** Beside an authority: "true" until all of the cluster's Secrets were seen to trust it. */
+/** The key in a CA Secret that is "true" until all of the cluster's Secrets have been observed to trust the CA. */
 const ANNOUNCING_KEY = "announcing";
 
-/** What an authority's Secret keeps of its predecessor, each under `former-KEY`. */
+/** The entries that a CA Secret keeps of the previous CA, each under `former-KEY`. */
 const PREDECESSOR_KEYS = ["tls.crt", "tls.key", CHAIN_KEY, ACTIVE_SINCE_KEY, ANNOUNCING_KEY];
 
-/** The Secret of an authority that nobody trusts yet, with the one that has signed so far. */
+/** Builds the Secret data of a new CA that is not trusted yet. The data includes the CA that has signed so far. */
 export function successorCAData(
   next: Readonly<Record<string, string>>,
   former: SecretData | undefined,
@@ -28,21 +28,21 @@ export function successorCAData(
   return { ...next, ...predecessorData, ...secretData({ [ANNOUNCING_KEY]: "true" }) };
 }
 
-/** What changes in that Secret when all others trust it. */
+/** Returns the entries to update in the CA Secret once all other Secrets trust the CA. */
 export function announcementCompleteData(nowMs: number): Readonly<Record<string, string>> {
   return secretData({ [ANNOUNCING_KEY]: "false", [ACTIVE_SINCE_KEY]: new Date(nowMs).toISOString() });
 }
 
-/** Certificate, key and chain of whoever signs now. */
+/** Returns the certificate, key and chain of the CA that currently signs. */
 export function signingCAData(caSecret: SecretData | undefined, nowMs: number): SecretData | undefined {
   const cas = parseClusterCAs(caSecret);
   return cas && activeSigner(cas, nowMs) === cas.predecessor ? readPredecessor(caSecret) : caSecret;
 }
 
-/** Each look at a cluster asks for it again. */
+/** Caches the result for each Secret, because every reconcile needs it. */
 const casCache = new WeakMap<SecretData, ClusterCAs>();
 
-/** An authority's Secret as the plan sees it; undefined if it has no certificate. */
+/** Parses a CA Secret into the planner's model. Returns undefined if it has no certificate. */
 export function parseClusterCAs(caSecret: SecretData | undefined): ClusterCAs | undefined {
   const cached = caSecret && casCache.get(caSecret);
   if (!caSecret || cached) return cached;

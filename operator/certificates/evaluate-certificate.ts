@@ -7,28 +7,28 @@ import { parseLeafCertificate } from "./parse-leaf-certificate.ts";
 import { secretCertificate, validatePrivateKey, secretText, type SecretData } from "./secret-data.ts";
 import { parseClusterCAs } from "./ca-secret.ts";
 
-/** The flaw of a certificate that is good but for hosts that it does not name. */
+/** The problem of a certificate that is valid except that it lacks some required hosts. */
 export const MISSING_HOSTS = "it does not cover all required hosts";
 
-/** A certificate that there is. */
+/** The result of evaluating an existing certificate. */
 export interface CertificateEvaluation {
-  /** Why it has to be made anew, in words; undefined: it is good. */
+  /** The reason why the certificate has to be reissued, or undefined if it is valid. */
   readonly problem: string | undefined;
-  /** Whether what stands beside it is as it should be: whom to trust, and where the cluster is. */
+  /** Whether the Secret's other entries are up to date: the trusted CAs and the cluster's connection details. */
   readonly hasCurrentBundle: boolean;
-  /** When it is renewed. */
+  /** The time at which the certificate is due for renewal. */
   readonly renewalMs: number;
   readonly expiryMs: number;
 }
 
-/** What certificates are judged by. */
+/** The context in which a certificate is evaluated. */
 export interface EvaluationContext {
-  /** Data of the Secret with the cluster's authority. */
+  /** The data of the cluster's CA Secret. */
   readonly caSecret: SecretData | undefined;
   readonly nowMs: number;
 }
 
-/** Judges what is in a Secret; undefined if that is no certificate at all. */
+/** Evaluates the certificate in a Secret. Returns undefined if the Secret has no readable certificate. */
 export function evaluateCertificate(
   data: SecretData | undefined,
   desired: DesiredCertificate,
@@ -56,7 +56,10 @@ function validateCA(data: SecretData | undefined, { ca }: X509Certificate): stri
   return ca && signingAlgorithm(secretText(data, "tls.key") ?? "") ? undefined : "it cannot sign certificates";
 }
 
-/** One of a former authority is good until it is renewed: everybody still trusts that one. */
+/**
+ * Validates a member or client certificate. One from a former CA stays valid until its renewal, because that CA is
+ * still trusted.
+ */
 function validateLeaf(
   data: SecretData | undefined,
   certificate: X509Certificate,
@@ -64,7 +67,7 @@ function validateLeaf(
 ): string | undefined {
   if (parseLeafCertificate(data)?.issuers.length === 0) return "it is not signed by a CA in its ca.crt";
   if (certificate.subject !== certificateSubject(desired)) return "its subject does not match";
-  // Names that are no longer wanted go with its renewal: nodes and their addresses come and go.
+  // Extra names are tolerated until the renewal, because nodes and their addresses change often.
   const hosts = new Set(certificateHosts(certificate));
   return hostNames(desired.hosts).every((host) => hosts.has(host)) ? undefined : MISSING_HOSTS;
 }
@@ -73,7 +76,7 @@ function hasDesiredFacts(data: SecretData | undefined, { extraData }: DesiredCer
   return Object.entries(extraData).every(([key, value]) => secretText(data, key) === value);
 }
 
-/** The hosts that a certificate names. */
+/** Returns the hosts in a certificate's subject alternative names. */
 export function certificateHosts({ subjectAltName = "" }: X509Certificate): readonly string[] {
   const names = subjectAltName.split(", ").filter((name) => name !== "");
   return hostNames(names.map((name) => name.replace(/^(DNS|IP Address):/, "")));

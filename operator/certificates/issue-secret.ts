@@ -17,23 +17,26 @@ import {
 } from "./secret-data.ts";
 import { parseClusterCAs, signingCAData } from "./ca-secret.ts";
 
-/** Hosts that a certificate goes on naming when another one joins them: nodes whose pods have moved still lead to members. */
+/**
+ * The maximum number of former hosts that a certificate keeps when a host is added. A node still routes to the members
+ * after its pod has moved.
+ */
 const MAX_FORMER_HOSTS = 50;
 
-/** What a certificate is made with. */
+/** The inputs for issuing a certificate. */
 export interface IssueOptions {
-  /** Data of the Secret with the cluster's authority; unused for the authority itself. */
+  /** The data of the cluster's CA Secret. Unused when the CA itself is issued. */
   readonly caSecret: SecretData | undefined;
-  /** What the Secret has now. */
+  /** The current data of the Secret. */
   readonly former: SecretData | undefined;
-  /** Of the cluster's other Secrets: whom they trust may have signed what is in use. */
+  /** The data of the cluster's other Secrets. The CAs that they trust may have signed certificates that are in use. */
   readonly others?: readonly SecretData[];
-  /** Of Secrets that nobody uses any more: they only tell of authorities. */
+  /** The data of Secrets that are no longer in use. Only their trusted CAs are read. */
   readonly inherited?: readonly SecretData[];
   readonly nowMs: number;
 }
 
-/** The data that a Secret should have: with a new certificate, unless the one that it has is good. */
+/** Returns the desired data of a Secret. It issues a new certificate unless the existing one is valid. */
 export async function issueSecret(desired: DesiredCertificate, options: IssueOptions): Promise<Record<string, string>> {
   const existing = reusableCertificate(desired, options);
   const { certificate, key } = existing ?? (await newCertificate(desired, options));
@@ -53,7 +56,10 @@ function reusableCertificate(
   return { certificate: secretText(former, "tls.crt") ?? "", key: secretText(former, "tls.key") ?? "" };
 }
 
-/** Hosts that are no longer wanted go when the certificate is renewed, not when others come. */
+/**
+ * Returns the hosts to carry over from the current certificate. Obsolete hosts are dropped at renewal, not when other
+ * hosts are added.
+ */
 function formerHosts(desired: DesiredCertificate, { former, caSecret, nowMs }: IssueOptions): readonly string[] {
   const certificate = secretCertificate(former);
   const isOtherwiseValid = evaluateCertificate(former, desired, { caSecret, nowMs })?.problem === MISSING_HOSTS;
@@ -70,7 +76,7 @@ async function newCertificate(desired: DesiredCertificate, options: IssueOptions
     notBefore: new Date(nowMs - CLOCK_SKEW_MS),
   };
   if (isCA) {
-    // Each has a name of its own: who trusts two tells them apart by it.
+    // Each CA gets a unique subject, because a program that trusts two CAs distinguishes them by subject.
     const subject = `${request.subject} ${new Date(nowMs).toISOString()}`;
     return issueCertificate({ ...request, subject, notAfter: new Date(nowMs + CA_LIFETIME_MS) });
   }
@@ -81,12 +87,12 @@ async function newCertificate(desired: DesiredCertificate, options: IssueOptions
   const notAfter = new Date(expiryMs(cas, nowMs));
   const isClientOnly = desired.purpose !== "Members";
   const issued = await issueCertificate({ ...request, notAfter, isClientOnly, issuer: { certificate, key } });
-  // For clients that trust only the root above an intermediate authority.
+  // The chain is for clients that trust only the root above an intermediate CA.
   const chain = isClientOnly ? "" : (secretText(signer, CHAIN_KEY) ?? "");
   return { ...issued, certificate: issued.certificate + chain };
 }
 
-/** The certificates for `ca.crt`. `kept`: the Secret itself, if its certificate stays. */
+/** Returns the certificates for `ca.crt`. `existing` is the Secret's own data if its certificate is reused. */
 function trustedCertificates(
   existing: SecretData | undefined,
   { caSecret, former, others = [], inherited = [], nowMs }: IssueOptions,

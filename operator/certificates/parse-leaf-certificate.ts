@@ -2,10 +2,10 @@ import type { X509Certificate } from "node:crypto";
 import type { CACertificate, Leaf, Validity } from "../plan/tls/ca-rotation.ts";
 import { secretCertificate, isIssuedBy, secretTrustedCAs, type SecretData } from "./secret-data.ts";
 
-/** Each look at a cluster asks for it again, and signatures are slow to check. */
+/** Caches the result for each Secret. Every reconcile needs it, and signatures are slow to verify. */
 const leafCache = new WeakMap<SecretData, Leaf>();
 
-/** A Secret as the plan sees it; undefined if it has no certificate. */
+/** Parses a Secret into the planner's model. Returns undefined if it has no certificate. */
 export function parseLeafCertificate(data: SecretData | undefined): Leaf | undefined {
   const cached = data && leafCache.get(data);
   const certificate = secretCertificate(data);
@@ -17,7 +17,7 @@ export function parseLeafCertificate(data: SecretData | undefined): Leaf | undef
   return leaf;
 }
 
-/** An authority as the plan sees it. Its id is its PEM text. */
+/** Converts a CA certificate to the planner's model. Its ID is its PEM text. */
 export function toCACertificate(certificate: X509Certificate): CACertificate {
   return { id: certificate.toString(), ...validityPeriod(certificate) };
 }

@@ -15,16 +15,19 @@ import {
   type SecretData,
 } from "./secret-data.ts";
 
-/** So long before its end an authority that nobody renews is told: the cluster ends with it. */
+/**
+ * How long before its expiry the operator warns about a CA that has not been renewed. The cluster stops working when
+ * its CA expires.
+ */
 const NOTICE_MS = 90 * DAY_MS;
 
-/** Whether the owner of an authority that is in use has to renew it now. */
+/** Checks whether the CA in use expires so soon that its owner has to renew it now. */
 export function caExpiresSoon(own: SecretData | undefined, nowMs: number): boolean {
   const certificate = secretCertificate(own);
   return certificate !== undefined && certificate.validToDate.getTime() < nowMs + NOTICE_MS;
 }
 
-/** Why an authority that a user has brought cannot be a cluster's, in words; undefined: it can. */
+/** Returns the reason why a user-provided CA cannot serve as a cluster's CA, or undefined if it can. */
 export function validateProvidedCA(
   provided: SecretData | undefined,
   desired: DesiredCertificate,
@@ -40,7 +43,10 @@ export function validateProvidedCA(
   return isIssuedBy(certificate, certificate) ? validateConstraints(certificate) : undefined;
 }
 
-/** Left unchecked, members would refuse each other months later, at the first renewal. */
+/**
+ * Validates the CA's name constraints and key usage. Without this check, members would reject each other months later,
+ * at the first renewal.
+ */
 function validateConstraints(certificate: X509Certificate): string | undefined {
   const { constraints, purposes = [SERVER, CLIENT] } = readCertificate(certificate);
   if (constraints)
@@ -50,7 +56,7 @@ function validateConstraints(certificate: X509Certificate): string | undefined {
     : "its extended key usage must allow server auth and client auth";
 }
 
-/** Whether the cluster's authority is the one that the user has brought. */
+/** Checks whether the cluster's CA is a copy of the user-provided one. */
 export function isCopyOfProvidedCA(own: SecretData | undefined, provided: SecretData): boolean {
   const chain = secretText(own, CHAIN_KEY) ?? "";
   const isSame =
@@ -63,14 +69,15 @@ export function isCopyOfProvidedCA(own: SecretData | undefined, provided: Secret
 }
 
 /**
- * What the Secret with the cluster's authority should have, so that it signs as one of the operator's own does. The root of an
- * intermediate is never trusted: anybody who got a certificate named root from it would own the cluster.
+ * Builds the data of the cluster's CA Secret from a user-provided CA, so that it signs like a CA that the operator
+ * generated. The root above an intermediate CA is never trusted, because any certificate that it issued with the name
+ * "root" would give full control of the cluster.
  */
 export async function copyProvidedCA(provided: SecretData, nowMs: number): Promise<Readonly<Record<string, string>>> {
   const first = secretCertificate(provided);
   const isIntermediate = first !== undefined && !isIssuedBy(first, first);
   const pair = { certificate: first?.toString() ?? "", key: secretText(provided, "tls.key") ?? "" };
-  // Loaded only when needed: it takes 25 MB.
+  // Loaded on demand, because the module takes 25 MB of memory.
   const { selfSignedCopy } = await import("../../server/host/x509/issue-certificate.ts");
   const certificate = isIntermediate ? await selfSignedCopy(pair) : pair.certificate;
   return secretData({

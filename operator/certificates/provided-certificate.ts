@@ -14,16 +14,19 @@ import {
 } from "./secret-data.ts";
 
 const PURPOSES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" } as const;
-/** Certificates in `tls.crt` that are looked at. */
+/** The maximum number of certificates in `tls.crt` that are considered. */
 const CHAIN_MAX = 8;
 
-/** What the cluster's own Secret gets of one that a user has brought. */
+/** Builds the data of the cluster's own Secret from a user-provided Secret. */
 export function providedSecretData(provided: SecretData, { extraData }: DesiredCertificate): Record<string, string> {
   const files = ["ca.crt", "tls.crt", "tls.key"].map((key) => [key, provided[key] ?? ""] as const);
   return { ...secretData(extraData), ...Object.fromEntries(files) };
 }
 
-/** Why a Secret that a user has brought is not fit for that purpose; undefined: it is. `reserved`: the names that open peer ports. */
+/**
+ * Returns the reason why a user-provided Secret is unusable for its purpose, or undefined if it is valid. `reserved`
+ * lists the common names that grant access to the peer ports.
+ */
 export function validateProvidedCertificate(
   provided: SecretData,
   desired: DesiredCertificate,
@@ -41,12 +44,15 @@ export function validateProvidedCertificate(
   );
 }
 
-/** Whether the holders of two Secrets would turn each other away, though `inUse` works now. */
+/**
+ * Checks whether `inUse` is currently valid, but its holder and the holder of `provided` would not both trust each
+ * other.
+ */
 export function breaksMutualTrust(provided: SecretData, inUse: SecretData, nowMs: number): boolean {
   return validateChain(inUse, nowMs) === undefined && !(buildChain(provided, inUse) && buildChain(inUse, provided));
 }
 
-/** Each look at a cluster asks for it again, and signatures are slow to check. */
+/** Caches each Secret's own chain. Every reconcile needs it, and signatures are slow to verify. */
 const chainCache = new WeakMap<SecretData, readonly X509Certificate[] | undefined>();
 
 function validateChain(data: SecretData, nowMs: number): string | undefined {
@@ -61,7 +67,10 @@ function validateChain(data: SecretData, nowMs: number): string | undefined {
   return undefined;
 }
 
-/** From the certificate of one Secret up to a root that the other trusts. Of roots with one key the one that lasts longest counts. */
+/**
+ * Builds the chain from the certificate in `presenter` to a root that `verifier` trusts. If several roots share a key,
+ * the one that expires last is used.
+ */
 function buildChain(presenter: SecretData, verifier: SecretData): readonly X509Certificate[] | undefined {
   const roots = secretTrustedCAs(verifier)
     .filter((candidate) => isIssuedBy(candidate, candidate))
@@ -77,7 +86,7 @@ function buildChain(presenter: SecretData, verifier: SecretData): readonly X509C
   return undefined;
 }
 
-/** Of several common names the last one counts, as for the members. */
+/** Validates the common name. If there are several, the last one counts, as it does for the members. */
 function validateCommonName(
   certificate: X509Certificate,
   { purpose, commonName }: DesiredCertificate,
@@ -91,7 +100,7 @@ function validateCommonName(
   return name === commonName ? undefined : `its common name is "${name}", but must be "${commonName}"`;
 }
 
-/** One that names no purposes is good for all. */
+/** Validates the extended key usage. A certificate without one is valid for all purposes. */
 function validateKeyUsage(certificate: X509Certificate, { purpose }: DesiredCertificate): string | undefined {
   const usages = certificate.keyUsage as readonly string[] | undefined;
   const needed = purpose === "Members" ? (["server", "client"] as const) : (["client"] as const);

@@ -2,44 +2,55 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { pemCertificates } from "../../server/host/x509/pem-certificates.ts";
 import { secretBytes } from "../types/secret-bytes.ts";
 
-/** `data` of a Secret: each value in base64. The keys are those of Secrets of the type `kubernetes.io/tls`, and `ca.crt`. */
+/**
+ * The `data` of a Secret, with each value in base64. The keys are those of a `kubernetes.io/tls` Secret, plus `ca.crt`.
+ */
 export type SecretData = Readonly<Partial<Record<string, string>>>;
 
-/** Beside an authority: since when it is the cluster's. One that a user has brought may be years older. */
+/**
+ * The key in a CA Secret that records when the CA became the cluster's. A user-provided CA may be years older than
+ * that.
+ */
 export const ACTIVE_SINCE_KEY = "since";
 
-/** Beside the self-signed twin of an intermediate authority: its real certificate, and those above it. */
+/**
+ * The key that holds an intermediate CA's real certificate and those above it. The Secret's `tls.crt` then holds a
+ * self-signed copy.
+ */
 export const CHAIN_KEY = "chain.crt";
 
-/** Texts as a Secret has them. */
+/** Encodes strings as the base64 values of a Secret. */
 export function secretData(values: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, Buffer.from(value).toString("base64")]));
 }
 
-/** Since when that authority is the cluster's; for a successor, since when all Secrets trust it. */
+/**
+ * Returns the time at which the CA became the cluster's. For a CA that replaced another, this is when all Secrets
+ * trusted it.
+ */
 export function caActiveSinceMs(caSecret: SecretData | undefined): number | undefined {
   const sinceMs = Date.parse(secretText(caSecret, ACTIVE_SINCE_KEY) ?? "");
   return Number.isNaN(sinceMs) ? secretCertificate(caSecret)?.validFromDate.getTime() : sinceMs;
 }
 
-/** Text of a value; undefined if the Secret has none. */
+/** Decodes one value of a Secret. Returns undefined if the key is missing. */
 export function secretText(data: SecretData | undefined, key: string): string | undefined {
   return secretBytes(data, key)?.toString();
 }
 
-/** What was read of Secrets that the caches hold: each look at a cluster asks for it again. */
+/** Caches of parsed data for the Secrets that the informers hold, because every reconcile needs it again. */
 const certificateCache = new WeakMap<SecretData, X509Certificate | undefined>();
 const keyMatchCache = new WeakMap<SecretData, X509Certificate>();
 const trustedCACache = new WeakMap<SecretData, readonly X509Certificate[]>();
 
-/** The certificate in a Secret, if there is one that can be read. */
+/** Returns the certificate in a Secret, or undefined if it has no readable one. */
 export function secretCertificate(data: SecretData | undefined): X509Certificate | undefined {
   if (!data) return undefined;
   if (!certificateCache.has(data)) certificateCache.set(data, tryParseCertificate(secretText(data, "tls.crt") ?? ""));
   return certificateCache.get(data);
 }
 
-/** The authorities that whoever uses the Secret trusts; what cannot be read is passed over. */
+/** Returns the CAs in a Secret's `ca.crt`. Unreadable certificates are skipped. */
 export function secretTrustedCAs(data: SecretData | undefined): readonly X509Certificate[] {
   const cached = data && trustedCACache.get(data);
   if (!data || cached) return cached ?? [];
@@ -48,17 +59,17 @@ export function secretTrustedCAs(data: SecretData | undefined): readonly X509Cer
   return parsed;
 }
 
-/** The readable certificates in a text. */
+/** Parses the certificates in a PEM string, skipping unreadable ones. */
 export function parsePemCertificates(text: string): readonly X509Certificate[] {
   return pemCertificates(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
 }
 
-/** Whether that authority has signed it. */
+/** Checks whether `issuer` signed the certificate. */
 export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-/** Why the Secret's key is not that certificate's; undefined: it is. */
+/** Returns the reason why the Secret's private key does not belong to the certificate, or undefined if it does. */
 export function validatePrivateKey(data: SecretData | undefined, certificate: X509Certificate): string | undefined {
   if (data && keyMatchCache.get(data) === certificate) return undefined;
   try {

@@ -8,7 +8,7 @@ import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: number; readonly keep: number };
 
-/** `kvorum-operator archive`: the work of a schedule's archiver. */
+/** Adds `kvorum-operator archive`, which runs the archiver of a backup schedule. */
 export function addArchiveCommand(program: Command, { out }: Terminal): void {
   const command = program.command("archive").description("write every change of a cluster to a store, until SIGTERM");
   addTimelineFlags(command)
@@ -29,7 +29,7 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
     });
 }
 
-/** `kvorum-operator archive-verify`: the part of a rehearsal that checks the archive. */
+/** Adds `kvorum-operator archive-verify`, which checks the archive as part of a rehearsal. */
 export function addArchiveVerifyCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("archive-verify")

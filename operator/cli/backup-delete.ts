@@ -3,7 +3,7 @@ import type { BackupDeleteFlags } from "../backup/backup-delete-command.ts";
 import { addSnapshotFlags, runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** `kvorum-operator backup-delete`: the work of a Job that removes a backup from its store. */
+/** Adds `kvorum-operator backup-delete`, which a Job runs to remove a backup from its store. */
 export function addBackupDeleteCommand(program: Command, terminal: Terminal): void {
   const command = program.command("backup-delete").description("delete a stored snapshot and its manifest");
   command.option("--backup-uid <uid>", "keep the snapshot if its manifest belongs to a different EtcdBackup");

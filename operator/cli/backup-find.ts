@@ -3,7 +3,7 @@ import type { BackupFindFlags } from "../backup/backup-find-command.ts";
 import { addStoreLocationFlags, runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** `kvorum-operator backup-find`: the work of a Job that looks for the newest backup of a cluster. */
+/** Adds `kvorum-operator backup-find`, which a Job runs to find the latest backup of a cluster. */
 export function addBackupFindCommand(program: Command, terminal: Terminal): void {
   const command = program.command("backup-find").description("find the latest backup of a cluster in a store");
   addStoreLocationFlags(command)

@@ -15,7 +15,7 @@ type ParsedFlags = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "u
   readonly userFile?: string;
 };
 
-/** `kvorum-operator backup-upload`: the work of a backup's first Job. */
+/** Adds `kvorum-operator backup-upload`, which a backup's first Job runs. */
 export function addBackupUploadCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("backup-upload")
@@ -66,7 +66,10 @@ function loadTls({ tlsFolder, tlsServerName, insecureSkipTlsVerify, external }: 
   };
 }
 
-/** An external etcd may need only a CA, or only a certificate. */
+/**
+ * Reads the TLS files in a directory. They are optional for an external etcd, which may need only a CA or only a
+ * certificate.
+ */
 function readTlsFiles(folder: string, areOptional: boolean): NonNullable<BackupUploadFlags["tls"]> {
   const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"]
     .map((name) => join(folder, name))

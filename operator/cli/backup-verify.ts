@@ -3,7 +3,7 @@ import type { BackupVerifyFlags } from "../backup/backup-verify-command.ts";
 import { addSnapshotFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** `kvorum-operator backup-verify`: the work of a Job that looks whether a stored backup is still intact. */
+/** Adds `kvorum-operator backup-verify`, which a Job runs to check that a stored backup is still intact. */
 export function addBackupVerifyCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("backup-verify")

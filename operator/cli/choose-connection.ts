@@ -1,15 +1,15 @@
 import type { Connection } from "../kube/connection.ts";
 import { inClusterConnection } from "./in-cluster-connection.ts";
 
-/** What was said about where the API server is; "" for nothing. */
+/** The flags that select the API server. An empty string means that the flag is not set. */
 export interface ConnectionChoice {
   readonly kubeconfig: string;
   readonly context: string;
 }
 
 /**
- * The way to the API server: a kubeconfig that was named comes first, then the service account of the pod that we are in,
- * then the kubeconfig that kubectl would use.
+ * Chooses the connection to the API server. It prefers an explicitly selected kubeconfig or context, then the service
+ * account of this process's pod, and then the kubeconfig that kubectl would use.
  */
 export async function chooseConnection(
   { kubeconfig, context }: ConnectionChoice,

@@ -1,7 +1,10 @@
 import { withoutOverriddenVariables } from "../etcd/etcdctl-settings.ts";
 import { ownMemberSettings } from "./own-member-settings.ts";
 
-/** `etcdctl` in the image: runs etcd's own program. In a member's pod, it connects to that member unless told otherwise. */
+/**
+ * The path of etcd's own etcdctl, which this wrapper in the image runs. In a member's pod, the wrapper connects to that
+ * member by default.
+ */
 const ETCDCTL = "/usr/local/libexec/etcdctl";
 
 const args = process.argv.slice(2);

@@ -3,12 +3,15 @@ import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { ConnectionError, type Connection, type Credentials } from "../kube/connection.ts";
 
-/** Where the kubelet puts what a pod's service account needs. */
+/** The directory in which the kubelet mounts the files of a pod's service account. */
 const SERVICE_ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount";
-/** The kubelet renews the token long before it ends; client-go looks as often. */
+/**
+ * How often to reload the credentials. The kubelet renews the token long before it expires, and client-go uses the same
+ * interval.
+ */
 const RELOAD_INTERVAL_MS = 60_000;
 
-/** The way from inside a pod, by its service account; undefined where we are in none. */
+/** Returns a connection that uses the pod's service account, or undefined if this process is not in a pod. */
 export async function inClusterConnection(
   environment: Readonly<Record<string, string | undefined>>,
   folder = SERVICE_ACCOUNT_FOLDER,
@@ -23,7 +26,10 @@ export async function inClusterConnection(
   };
 }
 
-/** The namespace of the pod that we are in, whichever way leads to the API server; undefined where we are in none. */
+/**
+ * Returns the namespace of this process's pod, regardless of how it connects to the API server. Returns undefined
+ * outside a pod.
+ */
 export async function podNamespace(folder = SERVICE_ACCOUNT_FOLDER): Promise<string | undefined> {
   return readFile(join(folder, "namespace"), "utf8").then(
     (text) => text.trim(),
@@ -39,7 +45,7 @@ async function readCredentials(folder: string): Promise<Credentials> {
   return { headers: { Authorization: `Bearer ${token.trim()}` }, tls: { ca } };
 }
 
-/** What was read last while it is fresh; when reading fails, what was read before is tried on. */
+/** Caches the credentials for `RELOAD_INTERVAL_MS`. If a reload fails, the previous credentials stay in use. */
 function cacheCredentials(load: () => Promise<Credentials>): () => Promise<Credentials> {
   let cached: { readonly credentials: Promise<Credentials>; readonly loadedAtMs: number } | undefined;
   return async () => {

@@ -1,4 +1,7 @@
-/** The work of a Job has failed, and has said why; its exit code says whether another try may help. */
+/**
+ * Thrown when a Job's command has failed and has already reported the reason. The exit code indicates whether a retry
+ * may help.
+ */
 export class JobFailedError extends Error {
   override readonly name = "JobFailed";
   readonly exitCode: number;

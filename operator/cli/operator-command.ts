@@ -15,13 +15,13 @@ import { addRestoreFetchCommand } from "./restore-fetch.ts";
 import { addRunCommand } from "./run-command.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** Exit codes: what went wrong may go away by itself, or has to be written differently. */
+/** The exit codes. A failure may be temporary, but a usage error needs a change to the command or its settings. */
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 
 /**
- * The subcommands; each adds itself to the program. One that does its work in a Job (an upload, a download) is another
- * line here and a file beside this one.
+ * The functions that add the subcommands to the program. To add a command that runs in a Job, such as an upload or a
+ * download, create a file in this directory and list its function here.
  */
 const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addRunCommand,
@@ -37,7 +37,7 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addVersionCommand,
 ];
 
-/** The `kvorum-operator` command; its exit code. */
+/** Runs the `kvorum-operator` command and returns its exit code. */
 export async function operatorMain(args: readonly string[], terminal: Terminal): Promise<number> {
   const output = { writeOut: terminal.out, writeErr: terminal.err, outputError: () => {} };
   const program = new Command("kvorum-operator")
@@ -55,7 +55,10 @@ export async function operatorMain(args: readonly string[], terminal: Terminal):
   }
 }
 
-/** Says in words what is wrong and returns the exit code; a bug is thrown on, with its stack. */
+/**
+ * Prints an expected error and returns the exit code. Rethrows any other error, because it is a bug and needs its stack
+ * trace.
+ */
 function reportError(error: unknown, { err }: Terminal): number {
   if (error instanceof CommanderError) {
     if (error.exitCode === 0) return 0;
@@ -64,7 +67,7 @@ function reportError(error: unknown, { err }: Terminal): number {
     }
     return EXIT_USAGE;
   }
-  // It has said why itself, as its last line.
+  // The command has already printed the reason as its last line.
   if (error instanceof JobFailedError) return error.exitCode;
   if (error instanceof ConfigError || error instanceof ConnectionError || error instanceof ListenError) {
     for (const line of error.message.split("\n")) err(`Error: ${line}\n`);

@@ -6,12 +6,12 @@ import type { ClusterMetrics } from "../observability/cluster-metrics.ts";
 import type { Logger } from "../observability/logger.ts";
 import type { OperatorMetrics } from "../observability/operator-metrics.ts";
 
-/** What controllers are made of. */
+/** The shared components from which the controllers are built. */
 export interface OperatorComponents {
   readonly config: Config;
   /** The namespace of the operator itself. */
   readonly namespace: string;
-  /** Refuses to write once this process is not the leader any more. */
+  /** The Kubernetes client. It rejects writes once this process has lost leadership. */
   readonly client: KubeClient;
   readonly events: EventRecorder;
   readonly logger: Logger;
@@ -19,14 +19,16 @@ export interface OperatorComponents {
   readonly clusterMetrics: ClusterMetrics;
   readonly clock: Clock;
   readonly random: () => number;
-  /** Whether this process may act at this moment: to be asked before anything outside of Kubernetes is changed. */
+  /** Returns whether this process is currently the leader. Check it before changing anything outside Kubernetes. */
   readonly isLeader: () => boolean;
 }
 
-/** What acts while this process is the leader. */
+/** The controllers, which run while this process is the leader. */
 export interface RunningControllers {
-  /** Why they cannot be counted on yet, for `/readyz`. */
+  /** Returns the reason why the controllers are not ready yet, for `/readyz`. Returns undefined once they are. */
   problem(): string | undefined;
-  /** Begins nothing new; ends when what is under way is done, at the latest soon after `graceMs`. */
+  /**
+   * Stops starting new work. Resolves when the work in progress has finished, or at the latest shortly after `graceMs`.
+   */
   stop(graceMs: number): Promise<void>;
 }

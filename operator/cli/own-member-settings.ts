@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { TLS_FOLDER } from "../resources/tls/tls-mode.ts";
 import { hostUrl, peerHostSuffix, PORTS } from "../types/names.ts";
 
-/** The variables with which etcdctl reaches the member of its own pod over TLS. Empty outside such a pod. */
+/**
+ * Returns the environment variables with which etcdctl reaches the member in its own pod over TLS. The result is empty
+ * outside a member's pod with TLS.
+ */
 export function ownMemberSettings(
   { POD_NAME: pod, POD_NAMESPACE: namespace }: Readonly<Record<string, string | undefined>>,
   tlsFolder = TLS_FOLDER,

@@ -9,7 +9,7 @@ import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<RehearseOptions, "programs" | "serverFlags">;
 
-/** `kvorum-operator rehearse`: the work of a rehearsal's Job, after the snapshot has been fetched. */
+/** Adds `kvorum-operator rehearse`, which a rehearsal's Job runs after the snapshot has been fetched. */
 export function addRehearseCommand(program: Command, terminal: Terminal): void {
   program
     .command("rehearse")
@@ -29,7 +29,10 @@ export function addRehearseCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-/** `dist/bin`. The image starts a program there, and the package starts a bundle in another folder of `dist`. */
+/**
+ * Finds `dist/bin` by searching upward from the running script. The image starts a program in that directory, but the
+ * npm package starts a bundle in another directory of `dist`.
+ */
 function findProgramFolder(): string {
   for (let folder = dirname(process.argv[1] ?? ""); folder !== dirname(folder); folder = dirname(folder))
     if (existsSync(join(folder, "bin/etcdutl"))) return join(folder, "bin");

@@ -6,7 +6,7 @@ import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<RestoreFetchFlags, "peerPort" | "pod"> & { readonly peerPort: string; readonly pod?: string };
 
-/** `kvorum-operator restore-fetch`: what fills the volume of a new cluster's first member. */
+/** Adds `kvorum-operator restore-fetch`, which restores a snapshot to the volume of a new cluster's first member. */
 export function addRestoreFetchCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("restore-fetch")

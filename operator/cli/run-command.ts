@@ -7,7 +7,7 @@ import { OPTIONS } from "../config/options.ts";
 import { chooseConnection } from "./choose-connection.ts";
 import { runOperator } from "./run-operator.ts";
 
-/** `kvorum-operator run`: looks after clusters until it is asked to stop. */
+/** Adds `kvorum-operator run`, which manages clusters until it receives a stop signal. */
 export function addRunCommand(program: Command): void {
   const run = program
     .command("run")
@@ -32,7 +32,10 @@ export function addRunCommand(program: Command): void {
   });
 }
 
-/** Only what was typed: the environment comes before the defaults. */
+/**
+ * Returns only the flags on the command line, without defaults, because the environment takes precedence over the
+ * defaults.
+ */
 function explicitFlags(command: Command): Readonly<Record<string, string>> {
   const values: Record<string, string> = {};
   for (const option of command.options) {

@@ -15,11 +15,11 @@ import { Registry } from "../observability/registry.ts";
 import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
 import { startControllers } from "./start-controllers.ts";
 
-/** The lease that operators of one Kubernetes cluster are elected by. */
+/** The name of the Lease that the operators in one Kubernetes cluster use for leader election. */
 const LEASE_NAME = "kvorum-operator";
 const USER_AGENT = `kvorum-operator/${OPERATOR_VERSION} (${process.platform}/${process.arch})`;
 
-/** What an operator is started with. */
+/** The options for starting an operator. */
 export interface OperatorStartOptions {
   readonly config: Config;
   readonly connection: Connection;
@@ -27,7 +27,7 @@ export interface OperatorStartOptions {
   readonly identity: string;
 }
 
-/** Runs until a signal asks for the end, or until another operator leads: then the process ends at once. */
+/** Runs the operator until it receives a stop signal. If it loses leadership, the process exits immediately. */
 export async function runOperator(options: OperatorStartOptions): Promise<void> {
   const { config, connection, namespace, identity } = options;
   const stopSignal = nextStopSignal();
@@ -47,7 +47,7 @@ export async function runOperator(options: OperatorStartOptions): Promise<void> 
     healthAddress: config.healthAddr,
     registry,
     livenessChecks: [{ name: "ping", check: () => undefined }],
-    // One that waits for the lead is ready to take it.
+    // An operator that is waiting for leadership counts as ready, because it can take over.
     readinessChecks: [{ name: "controllers", check: () => controllers?.problem() }],
   });
   const listening = (await health.start()).map(({ address, port }) => `${address}:${String(port)}`);
@@ -60,7 +60,7 @@ export async function runOperator(options: OperatorStartOptions): Promise<void> 
   logger.info("stopping kvorum-operator", { signal: await stopSignal });
   await controllers?.stop(config.shutdownGrace);
   await components.events.flush();
-  // Last, when nothing acts any more: another operator begins at once.
+  // Release the Lease last, after all work has stopped, because another operator takes over immediately.
   await elector?.stop();
   process.exit(0);
 }
@@ -114,7 +114,7 @@ function createLeaderElector(
       onAcquired();
     },
     onLost: (reason) => {
-      // Whatever is under way has to end now: another operator may be acting already.
+      // Work in progress must stop immediately, because another operator may already be acting.
       logger.error("lost the leader lease; exiting", { reason });
       process.exit(1);
     },
@@ -125,18 +125,20 @@ function createLeaderElector(
 function createLogger({ logLevel, logFormat }: Config): Logger {
   const autoFormat = process.stderr.isTTY ? "text" : "json";
   const format = logFormat === "auto" ? autoFormat : logFormat;
-  // Synchronous: a line that explains an exit must not be lost in it.
+  // The stream is synchronous, so that a line that explains an exit is written before the process exits.
   return operatorLogger({ level: logLevel, format, destination: standardStream("stderr") });
 }
 
-/** The first signal that asks for the end; a second one ends the process as if nobody had caught the first. */
+/**
+ * Resolves with the first SIGTERM or SIGINT. Each handler runs once, so repeating the signal terminates the process.
+ */
 function nextStopSignal(): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
     for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => resolve(signal));
   });
 }
 
-/** A broken invariant ends the process; Kubernetes starts it again. */
+/** Exits the process on an unhandled error, such as a broken invariant. Kubernetes then restarts it. */
 function exitOnUnhandledErrors(logger: Logger): void {
   const logAndExit = (error: unknown): void => {
     const stack = error instanceof Error ? error.stack : undefined;

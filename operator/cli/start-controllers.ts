@@ -11,7 +11,7 @@ import { permitKey } from "../kube/permit-key.ts";
 import { podNamespace } from "./in-cluster-connection.ts";
 import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
 
-/** Starts everything that acts. Called once, when this process has become the leader. */
+/** Starts the controllers. It is called once, when this process has become the leader. */
 export async function startControllers(components: OperatorComponents): Promise<RunningControllers> {
   const { config, namespace, client, events, logger, metrics, clusterMetrics, clock, random, isLeader } = components;
   const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey));
@@ -57,7 +57,7 @@ export async function startControllers(components: OperatorComponents): Promise<
     },
     { concurrency: config.concurrency, metrics, random },
   );
-  // In the background: /readyz says that the caches are being filled.
+  // Start in the background. Meanwhile, /readyz reports that the caches are still syncing.
   controllers.start().catch((error: unknown) => {
     throw error;
   });

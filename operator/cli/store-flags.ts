@@ -5,8 +5,10 @@ import { JobFailedError } from "./job-failed-error.ts";
 import type { Terminal } from "./terminal.ts";
 
 /**
- * The flags that tell a command of a Job about its store, and where its result goes. The work itself is imported when it
- * runs: the operator, which is the same program, has no use for an S3 client and a database in its memory.
+ * Adds the flags that select a store, a snapshot in it, and the file for the Job's result.
+ *
+ * Each Job command imports its implementation only when it runs. The operator is the same program, and should not load
+ * an S3 client and a database into its memory.
  */
 export function addSnapshotFlags(command: Command): Command {
   return addStoreLocationFlags(command).requiredOption(
@@ -15,7 +17,7 @@ export function addSnapshotFlags(command: Command): Command {
   );
 }
 
-/** The same for a command that is about no certain snapshot. */
+/** Adds the store and result flags alone, for a command that does not work on one specific snapshot. */
 export function addStoreLocationFlags(command: Command): Command {
   return command
     .requiredOption("--store <url>", "URL of the store: s3://bucket/prefix, az://container/prefix or file:///directory")
@@ -45,13 +47,16 @@ export function addStoreLocationFlags(command: Command): Command {
     );
 }
 
-/** Where a backup's Job runs unless told otherwise: an emptyDir of its pod. */
+/** The default working directory of a backup's Job, which is an emptyDir in its pod. */
 export const WORK_FOLDER = "/tmp";
 
-/** As a shell says it. All work can be ended at any moment: the next try goes on or begins anew. */
+/**
+ * The exit code that a shell reports for SIGTERM. A Job command can be interrupted at any time, because the next
+ * attempt resumes or restarts its work.
+ */
 const EXIT_BY_SIGTERM = 143;
 
-/** Runs the work of a command; what it does not come to is a JobFailed. */
+/** Runs the implementation of a Job command. Throws a `JobFailedError` if it returns a nonzero exit code. */
 export async function runJobCommand<F extends StoreFlags>(
   work: (flags: F, environment: JobEnvironment) => Promise<number>,
   flags: F & { readonly resultFile?: string },
@@ -67,7 +72,7 @@ export async function runJobCommand<F extends StoreFlags>(
   }
 }
 
-/** A container's first process is not ended by the signal itself. */
+/** Exits explicitly, because SIGTERM has no default action for the first process of a container. */
 function exitOnSigterm(): never {
   process.exit(EXIT_BY_SIGTERM);
 }

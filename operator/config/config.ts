@@ -9,18 +9,23 @@ type ValueOf<O extends Option> = O extends { readonly choices: readonly (infer C
   ? Choice
   : ValueOfKind[O["kind"]];
 
-/** The operator's settings, one for each row of the table: `--watch-namespaces` is `watchNamespaces`. */
+/**
+ * The operator's settings, with one property for each entry in `OPTIONS`. For example, `--watch-namespaces` becomes
+ * `watchNamespaces`.
+ */
 export type Config = { readonly [O in (typeof OPTIONS)[number] as CamelCase<O["name"]>]: ValueOf<O> };
 
-/** Settings that cannot be: a line for each, which says what to write instead. */
+/** An error for invalid settings. The message has one line for each, which describes the valid values. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
 }
 
 /**
- * The settings from flags (by name, without the dashes), then the environment, then the defaults. What is empty in the
- * environment counts as not set. Unknown variables are ignored: Kubernetes makes some of that prefix by itself, for a
- * Service named kvorum-operator.
+ * Loads the settings. Flags take precedence over the environment, and the environment over the defaults. `flags` is
+ * keyed by name, without the leading dashes.
+ *
+ * An empty environment variable counts as unset. Unknown variables are ignored, because Kubernetes creates some with
+ * the same prefix for a Service named kvorum-operator.
  */
 export function loadConfig(
   flags: Readonly<Record<string, string | undefined>>,
@@ -38,7 +43,7 @@ export function loadConfig(
   return Object.freeze(config) as Config;
 }
 
-/** The name of a setting as a property. */
+/** Converts a setting's name to its property name. */
 function camelCase(name: string): string {
   return name.replaceAll(/-(.)/g, (_dash, letter: string) => letter.toUpperCase());
 }

@@ -2,37 +2,45 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ConfigError } from "./config.ts";
 import { FAILPOINTS, type FailpointName } from "./failpoints.ts";
 
-/** What happens at an armed failpoint. */
+/** The action that an armed failpoint performs. */
 export type FailpointAction =
   { readonly kind: "exit" } | { readonly kind: "error" } | { readonly kind: "pause"; readonly ms: number };
 
-/** What a failpoint throws that was armed with `error`. */
+/** The error that a failpoint throws if its action is `error`. */
 export class FailpointError extends Error {
   override readonly name = "FailpointError";
 }
 
-/** What a shell says of a process that died of signal 9. */
+/** The exit code that a shell reports for a process that was killed by SIGKILL. */
 const EXIT_BY_SIGKILL = 137;
 
-/** Undefined unless a test has armed something: then a failpoint costs one comparison. */
+/**
+ * The handler for failpoints. It is undefined unless a test has set one, so a failpoint normally costs one comparison.
+ */
 let handler: ((name: FailpointName) => Promise<void> | undefined) | undefined;
 
 /**
- * `await failpoint("after-add-learner")` marks a place between two steps. Nothing happens there unless the process was
- * started with it in KVORUM_FAILPOINTS.
+ * Marks a point between two steps, as in `await failpoint("after-add-learner")`. It does nothing unless
+ * KVORUM_FAILPOINTS named it at startup or a test has set a listener.
  */
 export function failpoint(name: FailpointName): Promise<void> | undefined {
   return handler?.(name);
 }
 
-/** Arms the failpoints of KVORUM_FAILPOINTS, for the whole process; none if it is undefined or empty. */
+/**
+ * Arms the failpoints in the value of KVORUM_FAILPOINTS for the whole process. An undefined or empty value disarms all
+ * of them.
+ */
 export function armFailpoints(text: string | undefined): void {
   if (text === undefined || text.trim() === "") return setFailpointListener(undefined);
   const points = parseFailpoints(text);
   handler = (name) => runAction(name, points.get(name));
 }
 
-/** Calls that with every failpoint that is passed, instead of what was armed; what it throws is thrown there. */
+/**
+ * Replaces the armed failpoints with a listener that is called at every failpoint. An error from the listener is thrown
+ * at the failpoint.
+ */
 export function setFailpointListener(listener: ((name: FailpointName) => void) | undefined): void {
   handler =
     listener &&
@@ -42,7 +50,7 @@ export function setFailpointListener(listener: ((name: FailpointName) => void) |
     });
 }
 
-/** Reads `name[:exit|:error|:pause=MS],…`; exit, which is kill -9, if nothing is said. */
+/** Parses `name[:exit|:error|:pause=MS],…`. The default action is `exit`, which is equivalent to kill -9. */
 export function parseFailpoints(text: string): ReadonlyMap<FailpointName, FailpointAction> {
   const points = new Map<FailpointName, FailpointAction>();
   for (const part of text.split(",")) {
@@ -74,7 +82,7 @@ async function runAction(name: FailpointName, action: FailpointAction | undefine
   switch (action.kind) {
     case "exit":
       process.kill(process.pid, "SIGKILL");
-      // The first process of a container cannot kill itself: it leaves as if it had been, with nothing cleaned up.
+      // The first process of a container cannot kill itself, so exit as if it had been killed, without any cleanup.
       process.removeAllListeners("exit");
       process.exit(EXIT_BY_SIGKILL);
     case "error":

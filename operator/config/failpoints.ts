@@ -1,6 +1,6 @@
 /**
- * Every point between two steps at which tests end, break or hold the operator, and what has just happened there. Whatever
- * is killed at any of them has to come to the same end when it is started again.
+ * The points between two steps at which tests can kill, fail or pause the operator, each with a description of the
+ * state at that point. An operator that is killed at any of them must reach the same final state after a restart.
  */
 export const FAILPOINTS = {
   "after-add-finalizer": "the EtcdCluster has its finalizer, but none of its objects exist",

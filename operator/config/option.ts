@@ -1,12 +1,12 @@
 import { durationMs } from "../types/schema/duration.ts";
 
-/** A place to listen at. */
+/** An address to listen on. */
 export interface ListenAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** What the text of a setting of each kind becomes. */
+/** The type of the parsed value for each kind of setting. */
 export interface ValueOfKind {
   readonly switch: boolean;
   readonly text: string;
@@ -14,36 +14,36 @@ export interface ValueOfKind {
   readonly domain: string;
   readonly list: readonly string[];
   readonly count: number;
-  /** Milliseconds. */
+  /** A duration in milliseconds. */
   readonly duration: number;
-  /** Undefined: do not listen. */
+  /** Undefined disables the listener. */
   readonly address: ListenAddress | undefined;
 }
 
-/** One setting: everything that the flags, the environment and the help know of it. */
+/** The definition of one setting. The flags, the environment and the help all use it. */
 export interface Option {
   readonly name: string;
   readonly kind: keyof ValueOfKind;
-  /** As one would type it; "" for a text or a list is none. */
+  /** The default as a user would type it. For a text or a list, "" means no value. */
   readonly default: string;
   readonly help: string;
-  /** What the help shows instead of an empty default. */
+  /** The text that the help shows instead of an empty default. */
   readonly defaultShown?: string;
-  /** The only texts that are values at all. */
+  /** The allowed values. */
   readonly choices?: readonly string[];
   readonly min?: number;
   readonly max?: number;
 }
 
-/** A value, or in words what would be one. */
+/** A parsed value, or a description of the valid values. */
 export type Parsed = { readonly value: unknown } | { readonly problem: string };
 
-/** The environment variable of a setting: `--log-level` is KVORUM_OPERATOR_LOG_LEVEL. */
+/** Returns the name of a setting's environment variable, such as KVORUM_OPERATOR_LOG_LEVEL for `--log-level`. */
 export function environmentName({ name }: Pick<Option, "name">): string {
   return `KVORUM_OPERATOR_${name.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** Reads the text of one setting. */
+/** Parses the value of one setting. */
 export function parseOption(option: Option, text: string): Parsed {
   if (option.choices !== undefined && !option.choices.includes(text)) {
     return { problem: `must be ${option.choices.join(" or ")}` };
@@ -93,7 +93,7 @@ function parseDuration({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text:
   return { value: ms };
 }
 
-/** As in Go: `:8080` is every address of the machine, `0` is nowhere. */
+/** Parses a listen address. As in Go, `:8080` means all addresses of the machine. `0` disables the listener. */
 function parseAddress(text: string): Parsed {
   if (text === "0") return { value: undefined };
   const [, bracketed, unbracketed = "", digits = ""] = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(text) ?? [];

@@ -11,15 +11,15 @@ import type { Logger } from "../observability/logger.ts";
 import type { Platform } from "../resources/platform.ts";
 import type { Informers } from "./informers.ts";
 
-/** What controllers act with. */
+/** The dependencies that all controllers share. */
 export interface ControllerDependencies {
   readonly client: KubeClient;
   readonly informers: Informers;
   readonly applier: Applier;
   readonly events: EventRecorder;
-  /** Connections to members, kept from one look to the next. */
+  /** The etcd clients for members. Their connections are reused across reconciles. */
   readonly members: EndpointClients;
-  /** Asks a pod's peer port. */
+  /** Sends a request to a pod's peer port. */
   readonly requestPeer: PeerRequest;
   readonly podVersions: PodVersionCache;
   readonly signer: PermitSigner;
@@ -27,6 +27,6 @@ export interface ControllerDependencies {
   readonly clusterMetrics: ClusterMetrics;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** To be asked before anything outside of Kubernetes is changed. */
+  /** Whether this operator holds the leader lease. Check it before changing anything outside Kubernetes. */
   readonly isLeader: () => boolean;
 }

@@ -4,7 +4,9 @@ import type { Job } from "../resources/kubernetes-objects.ts";
 import type { StoredJob } from "./backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 
-/** Makes a Job; one that was made before a crash is taken as it is. False: there is one of that name that is not ours. */
+/**
+ * Creates a Job, or reuses the one that was created before a crash. Returns false if a foreign Job has the same name.
+ */
 export async function createJob(
   { client, informers }: Pick<ControllerDependencies, "client" | "informers">,
   desired: Job,

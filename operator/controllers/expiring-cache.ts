@@ -1,4 +1,4 @@
-/** What was learned of objects, by their UIDs, and counts for a while: asking for it has its price. */
+/** Caches the results of expensive queries for a limited time, keyed by object UID. */
 export class ExpiringCache<T> {
   readonly #maxAgeMs: number;
   readonly #entries = new Map<string, { readonly value: T; readonly atMs: number }>();
@@ -7,7 +7,7 @@ export class ExpiringCache<T> {
     this.#maxAgeMs = maxAgeMs;
   }
 
-  /** `nowMs` is of the same clock as when it was noted. */
+  /** Returns the value unless it has expired. `nowMs` must come from the same clock as in `set`. */
   get(uid: string, nowMs: number): T | undefined {
     const entry = this.#entries.get(uid);
     return entry && nowMs - entry.atMs < this.#maxAgeMs ? entry.value : undefined;

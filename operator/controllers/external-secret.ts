@@ -8,8 +8,8 @@ export type ExternalSecret =
   | { readonly reason: "SecretNotFound" | "SecretNotAllowed"; readonly message: string };
 
 /**
- * Reads a Secret with the credentials of an external etcd. Without the label, whoever may create an EtcdBackup could have any
- * password of the namespace sent to their own server.
+ * Reads a Secret with the credentials of an external etcd. The Secret must carry an opt-in label. Otherwise, any user
+ * who may create an EtcdBackup could have any password in the namespace sent to their own server.
  */
 export async function externalSecret(
   { client }: Pick<ControllerDependencies, "client">,

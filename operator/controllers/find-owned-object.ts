@@ -6,8 +6,9 @@ import { ForeignObjectError, FormerObjectError } from "./foreign-object-error.ts
 import { ownObject, type Owner, isOwnerless } from "./own-object.ts";
 
 /**
- * Asks the API server for an object that the caches do not have: they know only what has the operator's label. Throws if it is
- * not the owner's. One without an owner is accepted if the operator made it for the cluster named `leftByCluster`.
+ * Reads an object from the API server, because the caches hold only objects with the operator's label. Throws if the
+ * object does not belong to `owner`. An object without an owner is accepted if the operator created it for the cluster
+ * named `orphanedByCluster`.
  */
 export async function findOwnedObject<T extends KubeObject>(
   { client }: ControllerDependencies,

@@ -1,4 +1,4 @@
-/** There is an object of that name already, and it does not belong to whoever needs it. */
+/** Thrown when an object with the required name exists and does not belong to the resource that needs it. */
 export class ForeignObjectError extends Error {
   override readonly name = "ForeignObjectError";
 
@@ -9,7 +9,7 @@ export class ForeignObjectError extends Error {
   }
 }
 
-/** The object belongs to an earlier owner of the same name: Kubernetes collects it by itself. */
+/** Thrown when the object belongs to an earlier owner with the same name. Kubernetes will garbage-collect it. */
 export class FormerObjectError extends Error {
   override readonly name = "FormerObjectError";
 }

@@ -4,10 +4,13 @@ import type { StoredPod } from "./cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 import { creationFailure } from "./cluster/observe/pod-creation-problem.ts";
 
-/** A Job that has no pod after this time is asked why. */
+/** If a Job has no pod after this time, its events are searched for the cause. */
 const POD_EXPECTED_MS = 10_000;
 
-/** How a Job stands. One without a pod, for want of its ServiceAccount or by a quota, says so in events alone. */
+/**
+ * Observes the outcome of a Job. If it cannot create a pod, for example because of a missing ServiceAccount or a quota,
+ * only its events report the cause.
+ */
 export async function observeJob(
   { client, clock }: Pick<ControllerDependencies, "client" | "clock">,
   job: StoredJob | undefined,

@@ -1,18 +1,24 @@
 import type { KubeObject } from "../kube/kube-object.ts";
 import { FIELD_MANAGER, LABELS } from "../types/names.ts";
 
-/** An object of ours that owns others. */
+/** A Kvorum resource that owns other objects. */
 export interface Owner {
   readonly kind: string;
   readonly metadata: { readonly name: string; readonly uid: string };
 }
 
-/** The object, if it belongs to this very owner: one of an earlier owner of that name is about to be collected. */
+/**
+ * Returns the object if it belongs to the owner with this UID. An object of an earlier owner with the same name is
+ * about to be garbage-collected.
+ */
 export function ownObject<T extends KubeObject>({ metadata: { uid } }: Owner, object: T | undefined): T | undefined {
   return object?.metadata.ownerReferences?.some((owner) => owner.uid === uid) ? object : undefined;
 }
 
-/** Whether the operator made the object for a cluster of that name, and nothing owns it, as after `--cascade=orphan`. */
+/**
+ * Checks whether the operator created the object for a cluster with this name and it has no controlling owner, as after
+ * `--cascade=orphan`.
+ */
 export function isOwnerless(clusterName: string, { metadata }: KubeObject): boolean {
   const { labels, ownerReferences = [] } = metadata;
   const isManaged = labels?.[LABELS.managedBy] === FIELD_MANAGER && labels[LABELS.cluster] === clusterName;

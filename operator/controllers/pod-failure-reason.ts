@@ -1,16 +1,17 @@
 import type { podKind } from "../kube/kinds.ts";
 
-/** What a container is said to wait for while nothing is the matter with it. */
+/** The waiting reasons of a container that is starting normally. */
 const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
-/** As much of somebody else's words as a condition can bear. */
+/** The length to which a message is truncated, so that it fits into a condition. */
 const MAX_MESSAGE_LENGTH = 300;
 
 type PodStatus = NonNullable<(typeof podKind)["objects"]>["status"];
 type ContainerStatus = NonNullable<NonNullable<PodStatus>["containerStatuses"]>[number];
 
 /**
- * Why a member's container does not run, as its kubelet or the scheduler says; undefined while nothing is said to be the
- * matter. Says the same for as long as the matter is the same: the kubelet's own text of a crash loop counts seconds.
+ * Returns why a pod's container is not running, according to the kubelet or the scheduler. Returns undefined if they
+ * report no problem. The text stays the same while the problem does. It avoids the kubelet's own crash loop message,
+ * which includes the changing backoff.
  */
 export function podFailureReason({ status }: { readonly status?: PodStatus }): string | undefined {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];

@@ -4,28 +4,28 @@ import type { Step } from "../plan/cluster/step.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
 import { UnfitSecretError } from "./tls/unfit-secret-error.ts";
 
-/** As much of the API server's words as a condition can bear. */
+/** The length to which the API server's message is truncated, so that it fits into a condition. */
 const MAX_MESSAGE_LENGTH = 600;
 
-/** What is not taken, and why, in words. */
+/** The reason and message of a refusal. */
 export type RefusalDetails = Pick<Refusal, "reason" | "message">;
 
 /**
- * Why a step cannot be done, if that is for as long as nobody does anything about it: the API server forbids it or finds it
- * invalid, a quota or an admission webhook is in the way, or something that belongs to somebody else. Undefined: it was
- * another kind of failure, and the next look decides anew.
+ * Classifies a step's error as a refusal, which persists until a user intervenes. The API server may find the request
+ * forbidden or invalid, a quota or an admission webhook may block it, or a foreign object may have the name. Returns
+ * undefined for any other failure, after which the next reconcile plans again.
  */
 export function stepRefusal(error: unknown, step: Step): RefusalDetails | undefined {
   if (error instanceof ForeignObjectError) return { reason: "ForeignObject", message: error.message };
   if (error instanceof UnfitSecretError) return { reason: "ObjectRefused", message: error.message };
-  // The status was written just before, so it is not the server that is away.
+  // The status write has just succeeded, so a server error or a timeout does not mean that the API server is down.
   if (!isRefusal(error)) return undefined;
   const truncated =
     error.message.length > MAX_MESSAGE_LENGTH ? `${error.message.slice(0, MAX_MESSAGE_LENGTH)}…` : error.message;
   return { reason: "ObjectRefused", message: `the API server rejected the request to ${truncated}${adviceFor(step)}` };
 }
 
-/** Whether a write was turned down. A webhook that does not answer shows as an error of the server, or as a time-out. */
+/** Checks whether a write was rejected. A webhook that does not respond shows up as a server error or a timeout. */
 export function isRefusal(error: unknown): error is KubeError {
   return (
     isFault(error, "Forbidden", "Invalid", "Timeout") || (error instanceof KubeError && (error.status ?? 0) >= 500)

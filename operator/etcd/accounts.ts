@@ -4,20 +4,20 @@ import { AUTH_TIMEOUT_MS } from "./authentication.ts";
 import { toEtcdResult, succeeded, type EtcdFailureKind, type EtcdResult } from "./etcd-failure.ts";
 import { newPassword } from "./password.ts";
 
-/** Names of a user and of the role of its own. */
+/** The names of a user and of its dedicated role. */
 export interface AccountNames {
   readonly user: string;
   readonly role: string;
-  /** Whether the user is made as one that can have a password. */
+  /** Whether the user is created with password authentication. */
   readonly hasPassword?: boolean;
 }
 
-/** In the order of etcd's Permission.Type. */
+/** The access types, in the order of etcd's Permission.Type. */
 const ACCESS = ["Read", "Write", "ReadWrite"] as const;
 
 const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
-/** Looks at a user and its role, as a quorum has them. */
+/** Reads a user and its role through a quorum. */
 export async function readAccount({ auth }: Client, { user, role }: AccountNames): Promise<EtcdResult<UserAccount>> {
   const roleResult = await toEtcdResult(`reading role ${role}`, auth.roleGet({ role }, OPTIONS));
   if (!roleResult.ok && roleResult.failure.kind !== "NotFound") return roleResult;
@@ -35,7 +35,9 @@ export async function readAccount({ auth }: Client, { user, role }: AccountNames
   });
 }
 
-/** Makes changes, one after the other, up to the first that fails. What was done before is no failure. */
+/**
+ * Applies the changes in order, and stops at the first failure. A change that was already applied counts as a success.
+ */
 export async function changeAccount(
   client: Client,
   names: AccountNames,
@@ -52,7 +54,7 @@ export async function changeAccount(
 interface ChangeCall {
   readonly description: string;
   readonly call: Promise<unknown>;
-  /** What etcd answers if that was done already. */
+  /** The failure that etcd returns if the change was already applied. */
   readonly alreadyAppliedKind?: EtcdFailureKind;
 }
 
@@ -78,7 +80,7 @@ function startChange(
       return { description: `updating role ${role}`, call, alreadyAppliedKind: "NotFound" };
     }
     case "AddUser": {
-      // Nobody knows this one; the Secret's takes its place.
+      // This random password is a placeholder, which is later replaced by the one in the Secret.
       const login = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
       const call = auth.userAdd({ name: user, ...login }, OPTIONS);
       return { description: `creating user ${user}`, call, alreadyAppliedKind: "Conflict" };

@@ -2,13 +2,13 @@ import type { Client } from "../../server/client/client.ts";
 import { ROOT_USER } from "../types/user/user-names.ts";
 import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
-/** All of it goes through the log, also what only asks. */
+/** The timeout of auth requests. All of them go through the Raft log, including reads. */
 export const AUTH_TIMEOUT_MS = 5000;
 
-/** The role that may do everything has the name of the user that has to have it. */
+/** The role with full access has the same name as the user that must have it. */
 const ROOT = ROOT_USER;
 
-/** Whether authentication is on. */
+/** Checks whether authentication is enabled. */
 export async function isAuthEnabled(client: Client): Promise<EtcdResult<boolean>> {
   const call = client.auth.authStatus({}, { timeoutMs: AUTH_TIMEOUT_MS });
   const result = await toEtcdResult("reading the authentication status", call);
@@ -16,8 +16,8 @@ export async function isAuthEnabled(client: Client): Promise<EtcdResult<boolean>
 }
 
 /**
- * Makes the user root, gives it its role and turns authentication on, in this order: whoever dies between two of them is
- * followed by one who begins anew. A root that is there keeps its password.
+ * Creates the user root, grants it the role root and enables authentication, in this order. If the operator crashes
+ * between two steps, the next attempt can start over. An existing user root keeps its password.
  */
 export async function enableAuth({ auth }: Client): Promise<EtcdResult<void>> {
   const options = { timeoutMs: AUTH_TIMEOUT_MS };
@@ -35,7 +35,7 @@ export async function enableAuth({ auth }: Client): Promise<EtcdResult<void>> {
   return enabled.ok ? succeeded(undefined) : enabled;
 }
 
-/** Turns it off; users and roles stay for the next time. */
+/** Disables authentication. Users and roles are kept, and apply again when it is re-enabled. */
 export async function disableAuth({ auth }: Client): Promise<EtcdResult<void>> {
   const result = await toEtcdResult("disabling authentication", auth.authDisable({}, { timeoutMs: AUTH_TIMEOUT_MS }));
   return result.ok ? succeeded(undefined) : result;

@@ -17,26 +17,30 @@ export interface KeyChange {
   readonly lease: bigint;
 }
 
-/** What a watch delivers. A large revision comes in several pieces, and only the last one is whole. */
+/**
+ * An item that a watch delivers. A large revision arrives in several fragments, and only the last one has `isComplete`
+ * set.
+ */
 export type FeedItem =
   | { readonly kind: "Changes"; readonly changes: readonly KeyChange[]; readonly isComplete: boolean }
   | { readonly kind: "Compacted" };
 
-/** What an archiver reads of a cluster. */
+/** The operations with which an archiver reads a cluster. */
 export interface ChangeFeed {
-  /** The current revision, from a linearizable read. */
+  /** Returns the current revision, from a linearizable read. */
   revision(): Promise<number>;
-  /** One watch of all keys. It ends with its connection or with the signal. */
+  /** Watches all keys. The watch stops when its connection closes or the signal is aborted. */
   watch(startRevision: number, signal: AbortSignal): AsyncIterable<FeedItem>;
-  /** The seconds that a lease was granted for, or 0 if it has expired. */
+  /** Returns the TTL in seconds that a lease was granted with, or 0 if it has expired. */
   leaseSeconds(id: bigint): Promise<number>;
   authRevision(): Promise<number>;
   close(): void;
 }
 
 /**
- * Connects to a cluster, and checks its ID in every response: after an in-place restore, another cluster answers at the same
- * address. `watchChanges` does not, and it also holds a whole revision as objects.
+ * Connects to a cluster and checks its ID in every response, because after an in-place restore a different cluster
+ * responds at the same address. The client's `watchChanges` is unsuitable: it does not check the ID, and it buffers a
+ * whole revision as objects.
  */
 export function changeFeed(options: ClientOptions, clusterId: string): ChangeFeed {
   const client = new Client(options);
@@ -58,7 +62,7 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
     authRevision: async () => Number(checkClusterId(await client.auth.authStatus({}, callOptions)).authRevision),
     close: () => client.close(),
     async *watch(startRevision, signal) {
-      // A member without a leader ends the watch, instead of leaving it silent.
+      // With this header, a member without a leader cancels the watch instead of leaving it idle.
       const stream = client.watch.watch({ metadata: { hasleader: "true" } });
       const cancel = (): void => stream.cancel();
       signal.addEventListener("abort", cancel);

@@ -1,4 +1,4 @@
-/** What TLS calls its failures, beside codes that begin with ERR_TLS, ERR_SSL or CERT. */
+/** The codes of TLS errors, other than those that begin with ERR_TLS, ERR_SSL or CERT. */
 const TLS_CODES: ReadonlySet<string> = new Set([
   "EPROTO",
   "DEPTH_ZERO_SELF_SIGNED_CERT",
@@ -8,7 +8,10 @@ const TLS_CODES: ReadonlySet<string> = new Set([
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
 ]);
 
-/** Why no answer came from a URL, for a condition: the same words for as long as the reason is the same. */
+/**
+ * Describes why a request to a URL got no response, for the message of a condition. The text stays the same as long as
+ * the cause does.
+ */
 export function connectionErrorMessage(url: string, error: unknown): string {
   const { host } = new URL(url);
   const { code = "", message }: NodeJS.ErrnoException = error instanceof Error ? error : new Error(String(error));

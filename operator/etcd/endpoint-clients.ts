@@ -2,39 +2,40 @@ import { Client } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
 
-/** Connections that are kept for endpoints that are asked again and again: as many as a few hundred members need. */
+/** The maximum number of cached clients, which is enough for a few hundred members. */
 const MAX_CLIENTS = 512;
 
-/** Clients of one cluster's members. */
+/** A source of clients for one cluster's members. */
 export interface MemberClients {
-  /** The client that asks these endpoints in this order; whoever gets it does not close it. */
+  /** Returns the client that tries these endpoints in order. The caller must not close it. */
   readonly of: (...endpoints: readonly string[]) => Client;
 }
 
-/** A certificate to call members with. */
+/** A client certificate for connections to members. */
 export interface MemberTls extends ClientTls {
-  /** Another certificate has another one. */
+  /** Identifies the certificate in the cache. It changes whenever the certificate changes. */
   readonly version: string;
 }
 
 /**
- * Clients by endpoints. Whoever looks at the same members every few seconds must not connect anew each time, and members
- * come and go with other addresses: those not used for longest are closed when there are too many.
+ * A cache of clients, keyed by their endpoints. The operator polls the same members every few seconds, and must not
+ * reconnect each time. Members and their addresses change over time, so the cache closes the least recently used client
+ * when it is full.
  */
 export class EndpointClients implements MemberClients {
-  /** In the order of their last use. */
+  /** The clients, from the least to the most recently used. */
   readonly #clients = new Map<string, Client>();
 
   of(...endpoints: readonly string[]): Client {
     return this.#getOrCreate(endpoints, undefined);
   }
 
-  /** The same for members that want to see a certificate. */
+  /** Returns a view of the cache for members that require a client certificate. */
   withTls(tls: MemberTls): MemberClients {
     return { of: (...endpoints) => this.#getOrCreate(endpoints, tls) };
   }
 
-  /** The same for members that want a password. */
+  /** Returns a view of the cache for members that require a password. */
   withLogin(user: UserLogin): MemberClients {
     return { of: (...endpoints) => this.#getOrCreate(endpoints, undefined, user) };
   }

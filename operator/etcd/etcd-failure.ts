@@ -1,12 +1,18 @@
 import { Code, RpcError } from "../../server/client/client.ts";
 
 /**
- * Why a cluster did not do what it was asked. `Unreachable`: nobody answered, and nothing was changed. `NoQuorum`: somebody
- * answered, but the members could not agree in time; a change may still happen. `TimedOut`: the same without any answer.
- * `NotLeader`: another member has to be asked. `Refused`: it would put the cluster at risk now. `Conflict`: something else
- * is in its place. `NotFound`: what it is about is not there. `NotPermitted`: authentication is on, and whoever asks has not
- * logged in or may not. `Unsupported`: this release cannot. `Broken`: the data are corrupt or the space is used up.
- * `Unexpected`: whatever nobody thought of.
+ * The reason why a request to a cluster failed.
+ * - `Unreachable`: no member responded, and nothing was changed.
+ * - `NoQuorum`: a member responded, but no quorum agreed in time. A change may still be applied.
+ * - `TimedOut`: no response arrived in time. A change may still be applied.
+ * - `NotLeader`: the request must be sent to another member.
+ * - `Refused`: the request would put the cluster at risk in its current state.
+ * - `Conflict`: the request conflicts with something that already exists.
+ * - `NotFound`: the target of the request does not exist.
+ * - `NotPermitted`: authentication is enabled, and the caller is not logged in or lacks the permission.
+ * - `Unsupported`: the member's release does not support the request.
+ * - `Broken`: the data is corrupt, or the space is exhausted.
+ * - `Unexpected`: any other failure.
  */
 export type EtcdFailureKind =
   | "Unreachable"
@@ -21,27 +27,30 @@ export type EtcdFailureKind =
   | "Broken"
   | "Unexpected";
 
-/** One failure: its kind for programs, a sentence for a condition. */
+/** A failure, with a machine-readable kind and a message for a condition. */
 export interface EtcdFailure {
   readonly kind: EtcdFailureKind;
   readonly message: string;
 }
 
-/** What came of a call; whoever calls has to look at both sides. */
+/** The result of a call. The caller must handle both success and failure. */
 export type EtcdResult<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: EtcdFailure };
 
-/** The result of something that went well. */
+/** Returns a successful result. */
 export function succeeded<T>(value: T): EtcdResult<T> {
   return { ok: true, value };
 }
 
-/** The result of something that did not. */
+/** Returns a failed result. */
 export function failed(kind: EtcdFailureKind, message: string): { readonly ok: false; readonly failure: EtcdFailure } {
   return { ok: false, failure: { kind, message } };
 }
 
-/** Makes a result of a call: failures of the wire become values, bugs stay exceptions. `doing` begins the sentence. */
+/**
+ * Awaits a call and wraps its outcome in a result. RPC errors become failures, while other errors indicate bugs and are
+ * rethrown. `description` is the prefix of the failure's message.
+ */
 export async function toEtcdResult<T>(description: string, call: Promise<T>): Promise<EtcdResult<T>> {
   try {
     return succeeded(await call);
@@ -51,7 +60,7 @@ export async function toEtcdResult<T>(description: string, call: Promise<T>): Pr
   }
 }
 
-/** etcd's texts, which its clients compare, so that they do not change (rpctypes of etcd 3.6). */
+/** etcd's error messages, from rpctypes in etcd 3.6. They are stable, because etcd's clients compare them. */
 const KIND_BY_MESSAGE: readonly (readonly [text: string, kind: EtcdFailureKind])[] = [
   ["unhealthy cluster", "Refused"],
   ["not enough started members", "Refused"],

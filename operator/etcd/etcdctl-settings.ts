@@ -1,4 +1,4 @@
-/** Leaves out the `ETCDCTL_*` variables whose flags are among the arguments, because etcdctl refuses to get both. */
+/** Omits the `ETCDCTL_*` variables whose flags are among the arguments, because etcdctl fails if both are set. */
 export function withoutOverriddenVariables(
   variables: Readonly<Record<string, string>>,
   args: readonly string[],

@@ -2,27 +2,27 @@ import { Client, RpcError, type ClientOptions } from "../../server/client/client
 
 const TIMEOUT_MS = 10_000;
 const ANY_KEY = Uint8Array.of(0);
-/** What etcd answers to a wrong password, to a missing login, and to a user without the role root. */
+/** Matches etcd's errors for a wrong password, a missing login, and a user without the role root. */
 const LOGIN_REFUSAL = /authentication failed|requires a login|user name is empty|permission denied|invalid auth token/;
 
-/** What Node reports for a server certificate from an unknown CA, and for one with other names. */
+/** Matches Node's errors for a server certificate from an unknown CA, and for one with the wrong names. */
 const CERTIFICATE_REFUSAL =
   /self.signed certificate|unable to (verify the first|get local issuer) certificate|certificate's altnames/;
 
 /** The certificate and the password with which a client calls a cluster. */
 export type Credentials = Pick<ClientOptions, "tls" | "user">;
 
-/** Whether a message of etcd says that the credentials are not good enough. */
+/** Checks whether an etcd error message means that the credentials are invalid or insufficient. */
 export function isLoginRefusal(message: string): boolean {
   return LOGIN_REFUSAL.test(message);
 }
 
-/** Whether a message says that the client could not verify the etcd's certificate. */
+/** Checks whether an error message means that the client could not verify the etcd's certificate. */
 export function isCertificateRefusal(message: string): boolean {
   return CERTIFICATE_REFUSAL.test(message);
 }
 
-/** A cluster's current revision, from a linearizable read. Undefined if it cannot be read. */
+/** Returns a cluster's current revision from a linearizable read, or undefined if the read fails. */
 export async function currentRevision(
   endpoints: readonly string[],
   credentials: Credentials,

@@ -4,13 +4,16 @@ import { connectionErrorMessage } from "./connection-error-message.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
 
-/** Longer than a kernel takes to find that nobody has an address: else one dead node would be told now so, now so. */
+/**
+ * Longer than the kernel needs to detect that an address is unreachable. Otherwise the error for a dead node would
+ * alternate between a timeout and a missing route.
+ */
 const TIMEOUT_MS = 4000;
 
 const PHASES = ["Waiting", "Starting", "Running"] as const;
 const VOLUME_STATES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
 
-/** What a pod's process says of itself and of its volume, also while it waits for leave to start. */
+/** The state that a pod's process reports about itself and its volume, even while it waits for a permit to start. */
 export interface Identity {
   readonly podName: string;
   readonly podUid: string;
@@ -19,7 +22,7 @@ export interface Identity {
   readonly volume: (typeof VOLUME_STATES)[number];
   readonly memberId?: HexId;
   readonly etcdClusterId?: HexId;
-  /** With a Foreign volume whose member could go on: what it belongs to. */
+  /** For a Foreign volume whose member could be adopted, the cluster that the volume belongs to. */
   readonly formerClusterUid?: string;
   readonly message?: string;
   readonly plainConnections?: number;
@@ -27,12 +30,12 @@ export interface Identity {
   readonly space?: MemberSpace;
 }
 
-/** What asking a pod gave. `Unreachable` also stands for an answer that no member of Kvorum gives. */
+/** The result of an identity request. `Unreachable` also covers a response that is not from a Kvorum member. */
 export type IdentityResult =
   | { readonly kind: "Identity"; readonly identity: Identity }
   | { readonly kind: "Unreachable"; readonly message: string };
 
-/** Asks a pod who it is; `peerUrl` is its peer port by address, such as `http://10.0.0.7:2380`. */
+/** Requests a pod's identity. `peerUrl` is the URL of its peer port by IP address, such as `http://10.0.0.7:2380`. */
 export async function fetchIdentity(peerUrl: string, sendRequest: PeerRequest = peerRequest): Promise<IdentityResult> {
   const url = `${peerUrl}/kvorum/v1/identity`;
   try {
@@ -45,13 +48,16 @@ export async function fetchIdentity(peerUrl: string, sendRequest: PeerRequest = 
   }
 }
 
-/** What became of a permit. After `Unreachable` it may have arrived all the same: ask for the identity. */
+/**
+ * The result of sending a permit. After `Unreachable`, the permit may still have arrived. Request the identity to find
+ * out.
+ */
 export type PermitResult =
   | { readonly kind: "Accepted" }
   | { readonly kind: "Refused"; readonly message: string }
   | { readonly kind: "Unreachable"; readonly message: string };
 
-/** Hands a pod its permit. */
+/** Sends a permit to a pod. */
 export async function sendPermit(
   peerUrl: string,
   permit: SignedPermit,

@@ -2,10 +2,13 @@ import { prefixEnd } from "../../server/client/prefix-end.ts";
 import type { UserPermission } from "../types/user/etcd-user.ts";
 import type { KeyPermission } from "../types/user/user-account.ts";
 
-/** etcd's sign for the first key, and as the end of a range for the end of all keys. */
+/** The zero byte in hex. etcd uses it as the first key, and as a range end that means "no upper bound". */
 const NUL = "00";
 
-/** `spec.permissions` as etcd keeps them: reading and writing the same keys is one permission there. */
+/**
+ * Converts `spec.permissions` to the form that etcd stores. etcd merges read and write access to the same keys into one
+ * permission.
+ */
 export function keyPermissions(permissions: readonly UserPermission[] = []): readonly KeyPermission[] {
   const byKeys = new Map<string, KeyPermission>();
   for (const permission of permissions) {

@@ -1,13 +1,16 @@
 import type { Client } from "../../server/client/client.ts";
 import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
-/** A defragmentation can take minutes, and continues after its caller has gone. */
+/** The wait is short, because a defragmentation can take minutes and continues after the caller disconnects. */
 const DEFRAGMENT_WAIT_MS = 2000;
 const ALARM_TIMEOUT_MS = 10_000;
 /** Values of etcd's AlarmAction and AlarmType. */
 const [GET, DEACTIVATE, NOSPACE] = [0, 2, 1];
 
-/** Starts a defragmentation of the client's one member, and waits only briefly for its end. */
+/**
+ * Starts a defragmentation of the single member that the client is connected to, and waits only briefly for it to
+ * finish.
+ */
 export async function startDefragmentation(member: Client): Promise<EtcdResult<void>> {
   const result = await toEtcdResult(
     "defragmenting",

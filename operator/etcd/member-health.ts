@@ -4,35 +4,35 @@ import type { RunningMember } from "../types/cluster/running-member.ts";
 import { toEtcdResult } from "./etcd-failure.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 
-/** Status comes from memory: who does not answer soon is in trouble. */
+/** A member serves Status from memory, so a slow response means that the member is unhealthy. */
 const STATUS_TIMEOUT_MS = 2000;
-/** A linearizable read survives one election at the default timeout. */
+/** Long enough for a linearizable read to outlast one election at the default election timeout. */
 const READ_TIMEOUT_MS = 3000;
 const VERSION_TIMEOUT_MS = 2000;
-/** The key that etcd's own health check reads; it need not be there. */
+/** The key that etcd's own health check reads. It does not need to exist. */
 const HEALTH_KEY = new TextEncoder().encode("health");
 
-/** What looking at one member gave. */
+/** The result of a member's health check. */
 export type MemberHealth = RunningMember | LoginRequired | { readonly kind: "Unreachable"; readonly message: string };
 
-/** Authentication is on, and a member says nothing of itself to somebody who has not logged in. */
+/** The result if authentication is enabled, and the member does not report its status to an unauthenticated client. */
 export interface LoginRequired {
   readonly kind: "LoginRequired";
-  /** Whether a quorum has agreed on a read before it was refused: that much shows from outside. */
+  /** Whether a quorum confirmed a read before the member denied it. An unauthenticated client can observe only this. */
   readonly healthy: boolean;
 }
 
 export interface MemberAddress {
-  /** A client of this member alone. */
+  /** A client that connects only to this member. */
   readonly client: Client;
-  /** `http://10.0.0.7:2380`: there a member of Kvorum says which release it is. */
+  /** The peer URL, such as `http://10.0.0.7:2380`, at which a Kvorum member reports its version. */
   readonly peerUrl: string;
-  /** Its release, if it is known already. */
+  /** The member's Kvorum version, if it is already known. */
   readonly version?: string | undefined;
   readonly sendRequest?: PeerRequest;
 }
 
-/** Looks at one member: what it says of itself, and whether it serves. */
+/** Checks one member: requests its status, and tests whether it serves reads. */
 export async function memberHealth(address: MemberAddress): Promise<MemberHealth> {
   const { client, peerUrl, sendRequest = peerRequest } = address;
   const [status, version] = await Promise.all([
@@ -67,7 +67,10 @@ export async function memberHealth(address: MemberAddress): Promise<MemberHealth
   };
 }
 
-/** Why a read through the leader fails; undefined if it does not. One that is not permitted was agreed on, too. */
+/**
+ * Performs a linearizable read and returns the error message, or undefined on success. A permission error counts as
+ * success, because a quorum has confirmed the read by then.
+ */
 async function checkLinearizableRead(client: Client): Promise<string | undefined> {
   const call = client.kv.range({ key: HEALTH_KEY, keysOnly: true }, { timeoutMs: READ_TIMEOUT_MS });
   const result = await toEtcdResult("a linearizable read", call);
@@ -80,7 +83,7 @@ async function fetchKvorumVersion(peerUrl: string, sendRequest: PeerRequest): Pr
     const { kvorum } = JSON.parse(text) as { readonly kvorum?: unknown };
     return typeof kvorum === "string" ? kvorum : "";
   } catch {
-    // Status has the say on whether it is there.
+    // The Status call determines whether the member is reachable.
     return "";
   }
 }

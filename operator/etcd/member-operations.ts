@@ -2,15 +2,18 @@ import type { Client } from "../../server/client/client.ts";
 import { hexId, parseHexId, type HexId } from "../types/hex-id.ts";
 import { failed, toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
-/** Reading who is in needs a quorum, which answers at once or not soon. */
+/** Listing the members needs a quorum, which either responds quickly or not for a long time. */
 const LIST_TIMEOUT_MS = 3000;
-/** A change waits for a joint phase to be left; etcd gives a request 5 s and two elections. */
+/**
+ * A membership change waits until the cluster has left joint consensus. etcd allows a request 5 s plus two election
+ * timeouts.
+ */
 const CHANGE_TIMEOUT_MS = 10_000;
 
-/** A member as the cluster knows it, by a linearizable read. */
+/** An entry of the cluster's member list, from a linearizable read. */
 export interface EtcdMember {
   readonly id: HexId;
-  /** Empty until it has started for the first time. */
+  /** Empty until the member has started for the first time. */
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -25,7 +28,7 @@ interface MemberMessage {
   readonly isLearner: boolean;
 }
 
-/** Who is in, as a quorum says; a member alone would say what it last heard. */
+/** Lists the members with a linearizable read, because a single member's local list may be stale. */
 export async function listMembers(client: Client): Promise<EtcdResult<readonly EtcdMember[]>> {
   const call = client.cluster.memberList({ linearizable: true }, { timeoutMs: LIST_TIMEOUT_MS });
   const result = await toEtcdResult("listing the members", call);
@@ -33,8 +36,8 @@ export async function listMembers(client: Client): Promise<EtcdResult<readonly E
 }
 
 /**
- * Adds a learner. Safe to repeat after a crash at any moment: if a learner with that peer URL is there, it is the one. A
- * voter at that URL is a Conflict: its successor comes by `replaceMember`.
+ * Adds a learner. It is safe to retry after a crash at any point: if a learner with this peer URL exists, that learner
+ * is returned. A voter at this URL is a Conflict, and must be replaced with `replaceMember`.
  */
 export async function addLearner(client: Client, peerUrl: string): Promise<EtcdResult<EtcdMember>> {
   const found = await findLearner(client, peerUrl);
@@ -48,12 +51,15 @@ export async function addLearner(client: Client, peerUrl: string): Promise<EtcdR
       : failed("Unexpected", `adding a learner at ${peerUrl}: the response contains no member`);
   }
   if (added.failure.kind !== "Conflict") return added;
-  // Somebody was quicker: an operator before us, whose call took effect after our look.
+  // A call from a previous operator process may have added the learner after the check above.
   const recheck = await findLearner(client, peerUrl);
   return recheck.ok && recheck.value ? succeeded(recheck.value) : added;
 }
 
-/** Undefined if nobody is at that URL. */
+/**
+ * Returns the learner with this peer URL, or undefined if no member has the URL. Fails with a Conflict if only a voter
+ * has it.
+ */
 async function findLearner(client: Client, peerUrl: string): Promise<EtcdResult<EtcdMember | undefined>> {
   const listed = await listMembers(client);
   if (!listed.ok) return listed;
@@ -64,10 +70,13 @@ async function findLearner(client: Client, peerUrl: string): Promise<EtcdResult<
   return failed("Conflict", `adding a learner at ${peerUrl}: voter ${voter.id} already has this URL`);
 }
 
-/** What came of a promotion. */
+/** The outcome of a promotion. */
 export type Promotion = "Promoted" | "NotInSync";
 
-/** Gives a learner its vote if the leader finds that it has caught up; one that votes already counts as promoted. */
+/**
+ * Promotes a learner to a voter if the leader finds that it has caught up. A member that is already a voter counts as
+ * promoted.
+ */
 export async function promoteLearner(client: Client, memberId: HexId): Promise<EtcdResult<Promotion>> {
   const description = `promoting member ${memberId}`;
   const ID = parseHexId(memberId);
@@ -76,13 +85,13 @@ export async function promoteLearner(client: Client, memberId: HexId): Promise<E
   const result = await toEtcdResult(description, call);
   if (result.ok) return succeeded("Promoted");
   const { message } = result.failure;
-  // The text of the second begins with that of the first.
+  // The order matters, because the "not in sync" error also contains the text of the second check.
   if (message.includes("which is in sync with leader")) return succeeded("NotInSync");
   if (message.includes("can only promote a learner member")) return succeeded("Promoted");
   return result;
 }
 
-/** Takes a member out. One that is gone already is what was wanted. */
+/** Removes a member. A member that is already removed counts as a success. */
 export async function removeMember(client: Client, memberId: HexId): Promise<EtcdResult<void>> {
   const description = `removing member ${memberId}`;
   const ID = parseHexId(memberId);
@@ -91,7 +100,10 @@ export async function removeMember(client: Client, memberId: HexId): Promise<Etc
   return result.ok || result.failure.kind === "NotFound" ? succeeded(undefined) : result;
 }
 
-/** Moves leadership to a voter. `leader` must ask the member that leads, and that one alone: nobody else can do it. */
+/**
+ * Transfers leadership to a voter. `leader` must connect only to the current leader, because no other member can do
+ * that.
+ */
 export async function moveLeader(leader: Client, targetMemberId: HexId): Promise<EtcdResult<void>> {
   const description = `transferring leadership to member ${targetMemberId}`;
   const targetID = parseHexId(targetMemberId);
@@ -103,15 +115,16 @@ export async function moveLeader(leader: Client, targetMemberId: HexId): Promise
   return result.ok ? succeeded(undefined) : result;
 }
 
-/** How far a replacement is: the successor learns, or it votes and the old member is gone. */
+/** The progress of a replacement: either the successor is a learner, or it is a voter and the old member is removed. */
 export interface Replacement {
   readonly phase: "Learner" | "Replaced";
   readonly successor: HexId;
 }
 
 /**
- * Puts a new member in the place of a voter, at its URL: the first call adds the learner, one after it has caught up swaps
- * the two in one joint change. Call again until it is Replaced. `leader` must ask the member that leads.
+ * Replaces a voter with a new member at the same URL. The first call adds a learner. Once the learner has caught up,
+ * another call swaps the two in one joint consensus change. Call it repeatedly until the phase is Replaced. `leader`
+ * must connect to the current leader.
  */
 export async function replaceMember(
   leader: Client,
@@ -129,7 +142,8 @@ export async function replaceMember(
     return succeeded({ phase: successor.isLearner ? "Learner" : "Replaced", successor: hexId(successor.ID) });
   }
   if (result.failure.kind !== "NotFound") return result;
-  // The swap that we did not hear of: the old one is gone, and a voter is at its URL.
+  // The response to an earlier swap may have been lost. In that case the old member is removed, and another voter has
+  // its URL.
   const listed = await listMembers(leader);
   const voter = listed.ok
     ? listed.value.find(({ peerUrls, isLearner }) => !isLearner && peerUrls.includes(peerUrl))

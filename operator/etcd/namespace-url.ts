@@ -1,8 +1,9 @@
 import { isIP } from "node:net";
 
 /**
- * A plain URL of a Service or one of its pods in `namespace`, written so that it resolves from any namespace. Undefined for
- * any other URL: NetworkPolicies admit the operator, so it must not call another tenant's etcd on a user's behalf.
+ * Qualifies the plain HTTP URL of a Service in `namespace`, or of one of its pods, so that it resolves from any
+ * namespace. Returns undefined for any other URL. NetworkPolicies admit the operator, so it must not call another
+ * tenant's etcd on a user's behalf.
  */
 export function namespaceUrl(input: string, namespace: string): string | undefined {
   const url = URL.parse(input);

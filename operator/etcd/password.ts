@@ -5,14 +5,14 @@ import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
-/** 192 random bits, in characters that no configuration file minds. */
+/** Generates a password of 192 random bits, in hex so that it needs no escaping in any configuration file. */
 export function newPassword(): string {
   return randomBytes(24).toString("hex");
 }
 
 /**
- * Gives a user that password unless it has it already: a change ends the user's tokens. While authentication is off there is no
- * way to ask, and there are no tokens.
+ * Sets a user's password unless the user already has it, because a change invalidates the user's tokens. While
+ * authentication is disabled, the password cannot be checked and there are no tokens, so it is always set.
  */
 export async function ensurePassword({ auth }: Client, name: string, password: string): Promise<EtcdResult<void>> {
   const login = await toEtcdResult(`logging in as ${name}`, auth.authenticate({ name, password }, OPTIONS));

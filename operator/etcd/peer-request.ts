@@ -3,43 +3,46 @@ import { Agent as HttpsAgent, request as requestHttps, type RequestOptions } fro
 import { createSecureContext, type SecureContext } from "node:tls";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 
-/** An identity has a few hundred bytes; more than this is none. Whoever answers at that address is not trusted to end. */
+/**
+ * An identity has a few hundred bytes, so a response above this limit is invalid. The server at that address is
+ * untrusted, and could send data forever.
+ */
 const MAX_RESPONSE_BYTES = 64 * 1024;
-/** Connections to one pod at a time: an identity, its release, and a permit. */
+/** The maximum number of concurrent connections to one pod: enough for its identity, its version and a permit. */
 const MAX_SOCKETS = 4;
 
-/** What to ask of a pod's peer port. */
+/** The options of a request to a pod's peer port. */
 export interface PeerRequestOptions {
-  /** JSON to be posted; without it, it is a GET. */
+  /** The JSON body of a POST. Without a body, the request is a GET. */
   readonly body?: string;
   readonly timeoutMs: number;
-  /** What to show, and whom to trust, where the URL has https. */
+  /** The client certificate and the trusted CAs for an https URL. */
   readonly tls?: ClientTls | undefined;
 }
 
-/** What came back, whatever the status. */
+/** An HTTP response with any status code. */
 export interface PeerResponse {
   readonly status: number;
   readonly text: string;
 }
 
-/** Asks a pod's peer port; throws an Error in words if no answer comes. */
+/** Sends a request to a pod's peer port. Rejects with a descriptive Error if no response arrives. */
 export type PeerRequest = (url: string, options: PeerRequestOptions) => Promise<PeerResponse>;
 
 /**
- * Members close a connection that is idle for a few seconds, and each is asked a few times a minute: nothing is kept.
- * `fetch` would make a pool for each of them every time, which costs more than the question.
+ * Connections are not reused, because members close them after a few idle seconds and each member gets only a few
+ * requests per minute. `fetch` would create a pool for each member every time, which costs more than the request.
  */
 const agentOptions = { keepAlive: false, maxSockets: MAX_SOCKETS };
 const agent = new Agent(agentOptions);
 const httpsAgent = new HttpsAgent({ ...agentOptions, maxCachedSessions: 0 });
 
-/** The same, with a certificate for ports that want one. */
+/** Wraps a request function so that it presents a client certificate to ports that require one. */
 export function withPeerTls(sendRequest: PeerRequest, tls: PeerRequestOptions["tls"]): PeerRequest {
   return tls ? (url, options) => sendRequest(url, { ...options, tls }) : sendRequest;
 }
 
-/** The real one. No redirect is followed. */
+/** The network implementation of `PeerRequest`. It does not follow redirects. */
 export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls }) => {
   return new Promise((resolve, reject) => {
     const headers = body === undefined ? {} : { "content-type": "application/json" };
@@ -72,7 +75,7 @@ function createRequest(url: string, options: RequestOptions, tls: PeerRequestOpt
   return requestHttps(url, { ...options, ...tlsOptions, agent: httpsAgent });
 }
 
-/** Certificates are read once, however often a member is asked. */
+/** A cache that avoids parsing the certificates for every request. */
 const secureContexts = new WeakMap<ClientTls, SecureContext>();
 
 function getSecureContext(tls: ClientTls): SecureContext {

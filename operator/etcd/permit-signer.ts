@@ -1,18 +1,21 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 import type { Permit, SignedPermit } from "./permit.ts";
 
-/** A new private key as PEM (PKCS #8), to be kept in a Secret. */
+/** Generates a private key as PEM (PKCS #8), to be stored in a Secret. */
 export function generatePermitKey(): string {
   return generateKeyPairSync("ed25519").privateKey.export({ type: "pkcs8", format: "pem" });
 }
 
-/** Signs permits, so that a waiting member can tell the operator's from anybody else's who reaches its port. */
+/**
+ * Signs permits, so that a waiting member can distinguish the operator's permits from those of any other client that
+ * reaches its port.
+ */
 export class PermitSigner {
-  /** Base64 of the 32 bytes of the public key, as `kvorum member --permit-public-key` takes it. */
+  /** The 32 bytes of the public key in base64, in the format of `kvorum member --permit-public-key`. */
   readonly publicKey: string;
   readonly #privateKey: KeyObject;
 
-  /** Throws a TypeError that says what to do if the text is no ed25519 key. */
+  /** Throws a TypeError with repair instructions if the text is not an ed25519 key. */
   constructor(privateKeyPem: string) {
     this.#privateKey = parseKey(privateKeyPem);
     const { x = "" } = createPublicKey(this.#privateKey).export({ format: "jwk" });

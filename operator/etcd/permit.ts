@@ -1,32 +1,37 @@
 import type { HexId } from "../types/hex-id.ts";
 
 /**
- * Leave for one pod, by its uid, to use its volume: as the first member of a new cluster (`New`), as a member that the
- * cluster has added (`Join`), with the data that a restore put there (`Restore`), or as the member that another EtcdCluster
- * has left there (`Adopt`).
+ * The permission for one pod, identified by its UID, to use its volume. The mode is one of:
+ * - `New`: start as the first member of a new cluster.
+ * - `Join`: start as a member that the cluster has added.
+ * - `Restore`: start with the data that a restore wrote to the volume.
+ * - `Adopt`: start as the member that another EtcdCluster left on the volume.
  */
 export interface Permit {
   readonly clusterUid: string;
   readonly podName: string;
   readonly podUid: string;
   readonly mode: "New" | "Join" | "Restore" | "Adopt";
-  /** With `Join`: the id that the cluster gave. With `Adopt`: that of the member on the volume. */
+  /** For `Join`, the ID that the cluster assigned. For `Adopt`, the ID of the member on the volume. */
   readonly memberId?: HexId;
-  /** With `Join` and `Adopt`: the cluster that it is a member of. */
+  /** For `Join` and `Adopt`, the ID of the cluster that the member belongs to. */
   readonly etcdClusterId?: HexId;
-  /** With `Adopt`: what the volume has belonged to until now. */
+  /** For `Adopt`, the cluster that the volume has belonged to so far. */
   readonly formerClusterUid?: string;
   readonly initialCluster: readonly { readonly name: string; readonly peerUrls: readonly string[] }[];
-  /** The cluster's uid: it makes the ids of this cluster differ from those of any other one. */
+  /**
+   * The initial cluster token. It equals `clusterUid`, which makes this cluster's IDs differ from those of any other
+   * cluster.
+   */
   readonly token: string;
-  /** RFC 3339. */
+  /** The time of issue, as RFC 3339. */
   readonly issuedAt: string;
 }
 
-/** A permit with its signature, as it goes to the pod. */
+/** A permit with its signature, as it is sent to the pod. */
 export interface SignedPermit {
-  /** Base64 of the JSON of the permit: the very bytes that were signed. */
+  /** The permit's JSON in base64. These are exactly the bytes that were signed. */
   readonly payload: string;
-  /** Base64 of the ed25519 signature. */
+  /** The ed25519 signature in base64. */
   readonly signature: string;
 }

@@ -1,7 +1,12 @@
-/** Pods whose release is remembered; beyond it the one that was asked longest ago is asked again. */
+/**
+ * The maximum number of cached pods. Beyond it, the oldest entry is evicted, and that pod's version is requested again.
+ */
 const MAX_ENTRIES = 4_096;
 
-/** Which release the process of each pod is, which cannot change while it is the same pod: it is asked once. */
+/**
+ * Caches the Kvorum version of each pod by its UID. The version cannot change during a pod's lifetime, so it is
+ * requested only once.
+ */
 export class PodVersionCache {
   readonly #versions = new Map<string, string>();
 

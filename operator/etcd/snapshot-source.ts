@@ -9,21 +9,21 @@ import { withPeerTls, peerRequest } from "./peer-request.ts";
 
 export type { ClientTls, UserLogin };
 
-/** The database's SHA-256 comes last. */
+/** A snapshot ends with the SHA-256 of its database. */
 const TRAILER_BYTES = 32;
-/** Databases are whole pages, and no page is smaller. */
+/** A database consists of whole pages, and no page is smaller than this. */
 const PAGE_UNIT_BYTES = 512;
-/** The member writes its database into a file first, which takes minutes for many gigabytes. */
+/** The member first writes its database to a file, which takes minutes for many gigabytes. */
 const FIRST_CHUNK_TIMEOUT_MS = 600_000;
 const NEXT_CHUNK_TIMEOUT_MS = 60_000;
 
 /**
- * Which member a snapshot is taken from if there is a choice: a follower has less to do than the leader. Alone: it has no
- * quorum behind it, and is all that there is.
+ * The member to take a snapshot from if there is a choice. A follower has less load than the leader. `Alone` accepts a
+ * member without a quorum, for when it is the only one left.
  */
 export type SourcePreference = "PreferFollower" | "Leader" | "Alone";
 
-/** A member that can give a snapshot. */
+/** A member that can provide a snapshot. */
 export interface SnapshotSource {
   readonly endpoint: string;
   readonly memberId: HexId;
@@ -31,25 +31,30 @@ export interface SnapshotSource {
   readonly isLeader: boolean;
   readonly serverVersion: string;
   readonly etcdVersion: string;
-  /** About how large the snapshot will be: at most this. */
+  /** An estimate of the snapshot's size, which is also an upper bound. */
   readonly dbSize: number;
 }
 
-/** No snapshot could be had; the sentence says why. */
+/** The error for a snapshot that could not be obtained. Its message gives the reason. */
 export class SnapshotSourceError extends Error {
   override readonly name = "SnapshotSourceError";
 }
 
-/** An endpoint of a member with its peer URL, which tells the release. An external etcd has none. */
+/**
+ * A member's client endpoint, and the peer URL at which it reports its Kvorum version. An external etcd has no peer URL
+ * here.
+ */
 export interface SourceEndpoint {
   readonly endpoint: string;
   readonly peerUrl?: string;
 }
 
 /**
- * The healthy voters among the endpoints, the best one first: followers before the leader unless that is preferred, the
- * furthest log first; one that is alone need not be healthy, nor vote.
- * All must be of one cluster. Throws a SnapshotSourceError if there is none.
+ * Returns the healthy voters among the endpoints, best first. Followers come before the leader, unless the leader is
+ * preferred. Ties go to the member with the highest Raft index. With the preference `Alone`, a member may also be
+ * unhealthy or a learner.
+ *
+ * Throws a SnapshotSourceError if no member qualifies, or if the members belong to different clusters.
  */
 export async function findSnapshotSources(
   endpoints: readonly SourceEndpoint[],
@@ -107,8 +112,8 @@ function toSnapshotSource(endpoint: string, member: RunningMember): SnapshotSour
 }
 
 /**
- * The bytes of a snapshot, as `etcdctl snapshot save` writes them to a file, a piece at a time: nothing is gathered. Its
- * SHA-256 is checked on the way; a snapshot that arrives damaged or not in full ends with a SnapshotSourceError.
+ * Streams a snapshot in chunks without buffering it, in the format that `etcdctl snapshot save` writes. Verifies the
+ * SHA-256 while streaming, and throws a SnapshotSourceError if the snapshot is corrupt or incomplete.
  */
 export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: UserLogin): AsyncGenerator<Uint8Array> {
   const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
@@ -120,7 +125,7 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: Us
     stream = client.maintenance.snapshot({});
     idleTimer.start(FIRST_CHUNK_TIMEOUT_MS);
     for await (const { blob } of stream) {
-      // Only the member's time counts, not that of whoever takes the pieces.
+      // The timeout covers only the wait for the member, and not the time that the consumer spends on a chunk.
       idleTimer.stop();
       check.update(blob);
       yield blob;
@@ -142,9 +147,9 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: Us
   throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived corrupt: ${problem}; take the backup again`);
 }
 
-/** How long a member may keep us waiting. */
+/** Limits how long the reader waits for data from a member. */
 class IdleTimer {
-  /** What was waited for in vain. */
+  /** The description of the timeout. Set once the timer has fired. */
   timeoutMessage: string | undefined;
   readonly #onTimeout: () => void;
   #timer: NodeJS.Timeout | undefined;
@@ -165,11 +170,11 @@ class IdleTimer {
   }
 }
 
-/** Hashes all but the last 32 bytes of a stream whose end is not known, and compares. */
+/** Hashes all but the last 32 bytes of a stream of unknown length, and compares the hash with those bytes. */
 class TrailerCheck {
   bytes = 0;
   readonly #hash = createHash("sha256");
-  /** At most the length of a trailer: it may be one. */
+  /** The most recent bytes, up to the length of a trailer. They are not hashed yet, because they may be the trailer. */
   #tail: Uint8Array = new Uint8Array();
 
   update(chunk: Uint8Array): void {
@@ -184,7 +189,7 @@ class TrailerCheck {
     this.#tail = tail;
   }
 
-  /** What is wrong; undefined if nothing is. */
+  /** Returns a description of the problem, or undefined if the snapshot is intact. */
   validate(): string | undefined {
     if (this.bytes === 0) return "it is empty";
     if (this.bytes % PAGE_UNIT_BYTES !== TRAILER_BYTES) return `it is truncated at ${String(this.bytes)} bytes`;

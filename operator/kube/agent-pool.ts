@@ -2,17 +2,20 @@ import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent, type AgentOptions } from "node:https";
 import type { Credentials, TlsMaterial } from "./connection.ts";
 
-/** Connections for calls that end; more calls than this wait for one. Watches have connections of their own. */
+/**
+ * The maximum number of connections for ordinary calls. Further calls wait for a free one. Watches use separate
+ * connections.
+ */
 const CALL_CONNECTIONS_MAX = 32;
-/** TCP asks after a silent peer this often. */
+/** The TCP keep-alive delay for idle connections. */
 const KEEP_ALIVE_MS = 30_000;
 
-/** What a connection is for. */
+/** Whether a connection carries ordinary calls or a watch. */
 export type ConnectionPurpose = "call" | "watch";
 
 type Agents = Readonly<Record<ConnectionPurpose, HttpAgent>>;
 
-/** Connections that are kept for the next call, made anew when the certificates change. */
+/** Holds the keep-alive HTTP agents for the API server, and re-creates them when the TLS certificates change. */
 export class AgentPool {
   readonly #isTls: boolean;
   #agents: Agents | undefined;
@@ -22,7 +25,7 @@ export class AgentPool {
     this.#isTls = server.protocol === "https:";
   }
 
-  /** The agent to use with these credentials. */
+  /** Returns the agent to use with these credentials. */
   agentFor(credentials: Credentials, purpose: ConnectionPurpose): HttpAgent {
     if (credentials.agent) return credentials.agent;
     const fingerprint = tlsFingerprint(credentials.tls);
@@ -37,7 +40,7 @@ export class AgentPool {
     return this.#agents[purpose];
   }
 
-  /** Ends every connection, used or not. */
+  /** Closes every connection, including those in use. */
   close(): void {
     for (const agent of Object.values(this.#agents ?? {})) agent.destroy();
     this.#agents = undefined;
@@ -48,7 +51,7 @@ export class AgentPool {
     return this.#isTls ? new HttpsAgent(options) : new HttpAgent(options);
   }
 
-  /** Connections in use end by themselves; what they were made with is not used for new ones. */
+  /** Closes the idle connections. Those in use are left to finish, and their agent gets no new requests. */
   #closeIdleSockets(): void {
     for (const agent of Object.values(this.#agents ?? {})) {
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();

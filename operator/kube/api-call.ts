@@ -1,6 +1,6 @@
 import type { ResourceKind, ResourceTarget } from "./resource-kind.ts";
 
-/** What is done to objects, in the words of RBAC rules; `apply` is a patch on the wire. */
+/** An API verb, as RBAC rules name it. The exception is `apply`, which is sent as a patch. */
 export type Verb = "get" | "list" | "watch" | "create" | "update" | "patch" | "apply" | "delete";
 
 /** One call to the API server. */
@@ -10,28 +10,28 @@ export interface ApiCall {
   readonly target: ResourceTarget;
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
   readonly body?: unknown;
-  /** How long one attempt may take. */
+  /** The timeout for one attempt. */
   readonly timeoutMs?: number;
-  /** How often it is tried at most. */
+  /** The maximum number of attempts. */
   readonly attemptsMax?: number;
   readonly signal?: AbortSignal;
 }
 
-/** What may be set for any call. */
+/** The options that every call accepts. */
 export type CallLimits = Pick<ApiCall, "timeoutMs" | "attemptsMax" | "signal">;
 
 /**
- * For a write that its caller tries again later: it does not wait long for an admission webhook that hangs, while everything
- * else about the cluster waits for it.
+ * Limits for a write that its caller retries later. They keep a hanging admission webhook from blocking all other work
+ * on the cluster for long.
  */
 export const SHORT_CALL_LIMITS: CallLimits = { timeoutMs: 12_000, attemptsMax: 2 };
 
-/** A call that is over, for metrics. */
+/** A completed call, for metrics. */
 export interface FinishedCall {
   readonly verb: Verb;
   /** `statefulsets`, or `statefulsets/status`. */
   readonly resource: string;
-  /** The HTTP status, or the fault where there was no answer. */
+  /** The HTTP status, or the kind of fault if there was no response. */
   readonly code: string;
   readonly durationMs: number;
 }
@@ -40,11 +40,11 @@ interface VerbEncoding {
   readonly method: string;
   readonly contentType?: string;
   readonly isWrite: boolean;
-  /** Whether doing it twice is the same as doing it once. */
+  /** Whether repeating the request has the same effect as sending it once. */
   readonly isIdempotent: boolean;
 }
 
-/** How each verb travels. */
+/** How each verb is sent over HTTP. */
 export const VERB_ENCODINGS = {
   get: { method: "GET", isWrite: false, isIdempotent: true },
   list: { method: "GET", isWrite: false, isIdempotent: true },
@@ -52,17 +52,17 @@ export const VERB_ENCODINGS = {
   create: { method: "POST", contentType: "application/json", isWrite: true, isIdempotent: false },
   update: { method: "PUT", contentType: "application/json", isWrite: true, isIdempotent: true },
   patch: { method: "PATCH", contentType: "application/merge-patch+json", isWrite: true, isIdempotent: true },
-  // JSON is YAML: the API server knows no JSON form of this one.
+  // The API server has no JSON content type for apply, but JSON is valid YAML.
   apply: { method: "PATCH", contentType: "application/apply-patch+yaml", isWrite: true, isIdempotent: true },
   delete: { method: "DELETE", contentType: "application/json", isWrite: true, isIdempotent: true },
 } as const satisfies Record<Verb, VerbEncoding>;
 
-/** A resource with its subresource, as RBAC rules and metrics name it. */
+/** Returns the resource with its subresource, as RBAC rules and metrics name it. */
 export function resourceName({ kind, target }: ApiCall): string {
   return target.subresource === undefined ? kind.plural : `${kind.plural}/${target.subresource}`;
 }
 
-/** The call in words: `update statefulsets default/db`. */
+/** Describes a call for error messages, such as `update statefulsets default/db`. */
 export function describeCall(call: ApiCall): string {
   const { namespace, name } = call.target;
   const path = [namespace, name].filter((part) => part !== undefined && part !== "").join("/");

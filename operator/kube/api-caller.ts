@@ -10,27 +10,30 @@ import { resourcePath } from "./resource-kind.ts";
 import { CALL_ATTEMPTS_MAX, retryDelayMs } from "./retry-policy.ts";
 import { statusFault, statusMessage, type StatusBody } from "./status-fault.ts";
 
-/** How long one attempt may take, unless the call says otherwise. */
+/** The default timeout for one attempt. */
 const CALL_TIMEOUT_MS = 30_000;
-/** No further attempt begins after this time. */
+/** A call that has lasted this long is not retried. */
 const CALL_TOTAL_MS = 60_000;
 
-/** What calls are made with. */
+/** The dependencies and settings of an `ApiCaller`. */
 export interface ApiCallerOptions {
   readonly connection: Connection;
   readonly clock: Clock;
-  /** From 0 to 1: spreads retries. */
+  /** Returns a number from 0 to 1, for retry jitter. */
   readonly random: () => number;
   readonly userAgent: string;
   /** The name under which writes appear in `managedFields`. Defaults to the operator's. */
   readonly fieldManager?: string;
-  /** Hears of every attempt. */
+  /** Called after every attempt. */
   readonly observe?: (call: FinishedCall) => void;
-  /** Asked before each attempt to write: false as soon as we are not the leader any more. */
+  /** Checked before each write attempt. Returns false as soon as this operator has lost leadership. */
   readonly mayWrite?: () => boolean;
 }
 
-/** Sends calls to the API server: authentication, time limits, retries where they do no harm, faults in a closed set. */
+/**
+ * Sends calls to the API server. It handles authentication and timeouts, retries where that is safe, and maps failures
+ * to a `KubeFault`.
+ */
 export class ApiCaller {
   readonly #options: ApiCallerOptions;
   readonly #server: URL;
@@ -42,7 +45,7 @@ export class ApiCaller {
     this.#agents = new AgentPool(this.#server);
   }
 
-  /** The decoded body of the answer. Every failure is a `KubeError`. */
+  /** Sends a call and returns the decoded response body. Every failure is a `KubeError`. */
   async call(call: ApiCall): Promise<unknown> {
     const { clock, random } = this.#options;
     const startMs = clock.monotonicMs();
@@ -61,8 +64,8 @@ export class ApiCaller {
   }
 
   /**
-   * The body of an answer that goes on, chunk by chunk. It has to begin as soon as that of any call; then each chunk gives
-   * it `silenceMs` again, so that a connection which nobody serves any more is given up. Never tried again here.
+   * Yields the chunks of a streaming response, and never retries. The response must start within the normal call
+   * timeout. After that, each chunk must arrive within `idleTimeoutMs`, so that a dead connection is abandoned.
    */
   async *stream(call: ApiCall, idleTimeoutMs: number): AsyncGenerator<Buffer, void, undefined> {
     const deadline = this.#createDeadline(call);
@@ -87,7 +90,7 @@ export class ApiCaller {
     }
   }
 
-  /** Ends every connection. */
+  /** Closes every connection. */
   close(): void {
     this.#agents.close();
   }
@@ -113,7 +116,7 @@ export class ApiCaller {
 
   async #open(call: ApiCall, purpose: ConnectionPurpose, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await this.#options.connection.credentials();
-    // It may have taken its time, an exec plugin for instance.
+    // Getting the credentials can be slow, for example with an exec plugin.
     if (signal.aborted) throw new Error("canceled before it was sent");
     this.#checkMayWrite(call);
     const encoding = VERB_ENCODINGS[call.verb];

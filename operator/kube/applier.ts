@@ -6,29 +6,34 @@ import type { KubeObject, DesiredKubeObject } from "./kube-object.ts";
 import { keyText } from "./object-key.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
-/** Objects whose last application is remembered; beyond it the oldest is forgotten and applied once more. */
+/** How many objects the applier tracks. Beyond this limit it drops the oldest, which is then applied once more. */
 const MAX_TRACKED_OBJECTS = 20_000;
 
-/** Where an answer of the API server is put: the informer of that kind. */
+/** The cache that receives the API server's response to a write. This is the informer of the object's kind. */
 export interface WriteThroughCache<T extends KubeObject> {
   remember(object: T): void;
 }
 
-/** How much must be as it was seen. */
+/** The precondition of an apply: none, or that the object has not changed since it was observed. */
 export type ApplyGuard = "none" | "unchanged";
 
-/** Digests of what we asked for, and of which fields were ours right afterwards. */
+/** Digests of the applied object together with the fields that the operator owned right afterwards. */
 interface AppliedDigests {
-  /** With all fields in the order that they had. Nearly every look finds them so, and sorting them costs many times as much. */
+  /**
+   * The digest with all fields in their original order. It nearly always matches, and sorting the fields is many times
+   * more expensive.
+   */
   readonly unsorted: string;
   readonly sorted: string;
 }
 
 /**
- * Server-side apply that writes only when it has to. It remembers what it asked for and which fields were its own
- * afterwards: as long as both are the same, nothing is sent. The API server takes a field away from us as soon as
- * somebody else changes or removes it, so drift is seen there, while defaults and what admission adds are not mistaken
- * for it. After a restart each object is applied once; where nothing differs that changes nothing on the server.
+ * Performs server-side apply, and skips writes that would change nothing. It records the object that it applied and the
+ * fields that the operator owned afterwards. While both stay the same, it sends no request.
+ *
+ * The API server revokes the ownership of a field as soon as another client changes or removes it. Ownership therefore
+ * reveals drift, while defaults and fields added by admission do not count as drift. After a restart each object is
+ * applied once, which has no effect on the server if nothing differs.
  */
 export class Applier {
   readonly #client: KubeClient;
@@ -38,15 +43,17 @@ export class Applier {
     this.#client = client;
   }
 
-  /** Whether the object is what was last applied, so that `apply` would send nothing. */
+  /** Checks whether the object still matches the last apply, so that `apply` would send no request. */
   isApplied(kind: ResourceKind, desired: DesiredKubeObject, live: KubeObject): boolean {
     return isApplied(this.#applied.get(appliedKey(kind, desired)), live, desired);
   }
 
   /**
-   * Makes the object be as wanted. `live` is the object as last seen, undefined if there is none; the answer is put into
-   * `memory` and returned, or `live` itself if there was nothing to do. With the guard `unchanged` it is written only over
-   * what was seen, else it fails with `Conflict`: for what was decided upon it, such as a number of pods.
+   * Applies the desired object, stores the response in `cache` and returns it. Returns `live` if no write is needed.
+   * `live` is the object as last observed, or undefined if it does not exist.
+   *
+   * With the guard `unchanged`, the write fails with `Conflict` if the object has changed since it was observed. Use it
+   * for values that were derived from the observation, such as a replica count.
    */
   async apply<T extends KubeObject>(
     kind: ResourceKind<T>,
@@ -57,7 +64,7 @@ export class Applier {
   ): Promise<T> {
     const key = appliedKey(kind, desired);
     if (live && isApplied(this.#applied.get(key), live, desired)) return live;
-    // What is made at the very moment by somebody else is not taken from him.
+    // Force only if the object is known to exist, so as not to take over one that another client has just created.
     const object = await this.#client.apply(
       kind,
       live && guard === "unchanged" ? withResourceVersion(live, desired) : desired,
@@ -81,7 +88,7 @@ export class Applier {
   }
 }
 
-/** The API server refuses it if the object has another version by now. */
+/** Adds the observed resource version, so that the API server rejects the write if the object has changed since. */
 function withResourceVersion(
   { metadata: { resourceVersion } }: KubeObject,
   desired: DesiredKubeObject,
@@ -96,7 +103,7 @@ function isApplied(applied: AppliedDigests | undefined, live: KubeObject, desire
   return applied.unsorted === digest(JSON.stringify(state)) || applied.sorted === digest(stableStringify(state));
 }
 
-/** The fields that the API server counts as applied by us. */
+/** Returns the fields that the API server records as applied by the operator. */
 function appliedFields({ metadata }: KubeObject): unknown {
   const entries = metadata.managedFields?.filter(
     ({ manager, operation, subresource }) =>
@@ -113,7 +120,7 @@ function digest(text: string): string {
   return hash("sha256", text, "base64");
 }
 
-/** JSON with the fields of every object in one order. */
+/** Serializes a value as JSON with the keys of every object sorted. */
 function stableStringify(value: unknown): string {
   return (
     JSON.stringify(value, (_name, part: unknown) =>

@@ -3,7 +3,7 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Time, injected so that tests can own it. */
+/** A source of time and timers. It is injected so that tests can control time. */
 export interface Clock {
   /** Milliseconds on a monotonic clock of unspecified origin. */
   monotonicMs(): number;
@@ -13,7 +13,7 @@ export interface Clock {
   every(periodMs: number, run: () => void): Timer;
 }
 
-/** The machine's time. */
+/** The real clock of the machine. */
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   unixMs: () => Date.now(),
@@ -21,7 +21,7 @@ export const systemClock: Clock = {
   every: (periodMs, run) => toTimer(setInterval(run, periodMs)),
 };
 
-/** Ends after that time, or as soon as the signal is given: who was interrupted asks the signal. */
+/** Resolves after the delay, or as soon as the signal is aborted. Callers check the signal to tell the two apart. */
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted) return Promise.resolve();
   return new Promise((resolve) => {

@@ -1,6 +1,6 @@
 import type { Agent } from "node:http";
 
-/** What a TLS connection to the API server is made with. */
+/** The certificates and options for a TLS connection to the API server. */
 export interface TlsMaterial {
   readonly ca?: string | Buffer;
   readonly cert?: string | Buffer;
@@ -9,24 +9,24 @@ export interface TlsMaterial {
   readonly rejectUnauthorized?: boolean;
 }
 
-/** What a request needs at this moment: tokens are renewed and certificates rotated while we run. */
+/** The current credentials for a request. Tokens are renewed and certificates are rotated while the operator runs. */
 export interface Credentials {
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: TlsMaterial;
-  /** Makes the connections instead of ours, where a proxy is in between. */
+  /** Replaces the pool's own agent when requests go through a proxy. */
   readonly agent?: Agent;
 }
 
-/** Where the API server is and how one logs in there. */
+/** The API server's address, and the credentials for it. */
 export interface Connection {
-  /** `https://host:port`, with a path where it is behind another server. */
+  /** `https://host:port`, followed by a path if the API server is behind another server. */
   readonly server: string;
   /** The namespace of the operator itself, or of the kubeconfig's context. */
   readonly namespace: string | undefined;
   credentials(): Promise<Credentials>;
 }
 
-/** There is no way to the API server as things are set: a message for the person who set them. */
+/** Thrown when the configuration does not allow a connection to the API server. The message is meant for the user. */
 export class ConnectionError extends Error {
   override readonly name = "ConnectionError";
 }

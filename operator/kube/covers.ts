@@ -1,6 +1,6 @@
 /**
- * Whether one JSON value has everything that another one names, as the API server gives back an object that was applied:
- * with defaults, and with what others have written beside it. Lists are compared item by item.
+ * Checks whether the live JSON value contains everything in the desired one. Extra fields are allowed, because the API
+ * server returns an applied object with defaults and with the fields of other clients. Lists are compared item by item.
  */
 export function covers(live: unknown, desired: unknown): boolean {
   if (live === desired || desired === undefined) return true;

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "./clock.ts";
 
-/** Aborts a call when it takes too long or when its caller gives up, and remembers which of the two it was. */
+/** Aborts a call when it times out or when its caller cancels it, and records which of the two happened. */
 export class Deadline {
   readonly #controller = new AbortController();
   readonly #clock: Clock;
@@ -27,19 +27,19 @@ export class Deadline {
     return this.#reason;
   }
 
-  /** The time after which the call is late. */
+  /** The current timeout. */
   get timeoutMs(): number {
     return this.#timeoutMs;
   }
 
-  /** Gives the call that time from now on: something has come. */
+  /** Restarts the timer with this timeout, for example after data has arrived. */
   extend(timeoutMs: number): void {
     this.#timeoutMs = timeoutMs;
     this.#timer?.cancel();
     this.#timer = this.#clock.after(timeoutMs, () => this.#abort("late"));
   }
 
-  /** The call is over: nothing is aborted any more. */
+  /** Stops the deadline when the call has finished, so that it aborts nothing. */
   end(): void {
     this.#timer?.cancel();
     this.#callerSignal?.removeEventListener("abort", this.#cancel);

@@ -3,12 +3,12 @@ import { isFault } from "./kube-error.ts";
 import type { KubeObject } from "./kube-object.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
-/** How much must be as it was seen: the object itself, or everything about it. */
+/** The precondition of a deletion: the object has the observed UID, or also the observed resource version. */
 export type DeleteGuard = "same-object" | "unchanged";
 
 /**
- * Deletes the object that was seen and no other: another one of the same name stays, and with `unchanged` so does one
- * that has changed meanwhile (`Conflict`). One that is gone already is fine.
+ * Deletes the observed object, but never another one with the same name. With the guard `unchanged`, it fails with
+ * `Conflict` if the object has changed since. An object that is already gone counts as deleted.
  */
 export async function deleteObject(
   client: KubeClient,

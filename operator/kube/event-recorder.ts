@@ -6,40 +6,40 @@ import type { KubeObject } from "./kube-object.ts";
 import { microTime } from "./micro-time.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** The same event within this time is the same series (client-go: finishTime). */
+/** An event that repeats within this time belongs to the same series (client-go: finishTime). */
 const SERIES_WINDOW_MS = 6 * 60_000;
 /** A series is written at most once in this time. */
 const SERIES_WRITE_INTERVAL_MS = 60_000;
-/** Events of one object: enough for a whole change of its members, and then one in ten seconds. */
+/** The rate limit for each object: a burst that covers a whole membership change, then one event every ten seconds. */
 const OBJECT_RATE_LIMIT = { burst: 60, perSecond: 0.1 } as const;
-/** Events that wait to be sent; more are dropped. */
+/** The maximum number of queued events. Further events are dropped. */
 const UNSENT_MAX = 200;
-/** Series and objects that are remembered; beyond it the oldest are forgotten. */
+/** How many series, and how many rate limiters, are kept. The oldest are evicted first. */
 const MAX_CACHE_ENTRIES = 2_000;
 /** The API server's limits (events.k8s.io/v1). */
 const NOTE_CHARACTERS_MAX = 1024;
 const NAME_CHARACTERS_MAX = 200;
 
-/** Something that happened to an object, for people who ask `kubectl describe`. */
+/** An event about an object, as `kubectl describe` shows it. */
 export interface EventNotice {
   readonly regarding: KubeObject;
   readonly type: "Normal" | "Warning";
-  /** Why, in one CamelCase word. */
+  /** Why the event occurred, in one CamelCase word. */
   readonly reason: string;
-  /** What was done about it, in one CamelCase word. */
+  /** The action that was taken, in one CamelCase word. */
   readonly action: string;
   readonly note: string;
   /** Events that name a budget have a rate limit of their own, so that they do not crowd out the others. */
   readonly budget?: string;
 }
 
-/** What a recorder works with. */
+/** The dependencies and settings of an event recorder. */
 export interface RecorderOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
-  /** Which of the operators: its pod. */
+  /** The identity of this operator instance, which names its pod. */
   readonly instance: string;
-  /** Hears of an event that is not written. Events are a courtesy: losing one is no error. */
+  /** Called for each event that is not written. Events are best effort, so losing one is not an error. */
   readonly onDropped: (notice: EventNotice, reason: string) => void;
 }
 
@@ -52,7 +52,10 @@ interface Series {
   timer: Timer | undefined;
 }
 
-/** Writes events. Repeated ones become one series; nothing here ever fails or waits. */
+/**
+ * Writes Kubernetes events in the background, and merges repeated ones into a series. Emitting an event never fails or
+ * blocks.
+ */
 export class EventRecorder {
   readonly #options: RecorderOptions;
   readonly #series = new Map<string, Series>();
@@ -65,7 +68,7 @@ export class EventRecorder {
     this.#options = options;
   }
 
-  /** Writes an event soon. */
+  /** Queues an event for writing. */
   emit(notice: EventNotice): void {
     const nowMs = this.#options.clock.monotonicMs();
     const key = seriesKey(notice);
@@ -82,7 +85,7 @@ export class EventRecorder {
     );
   }
 
-  /** Ends when all events given so far are written or dropped, series included. */
+  /** Resolves when all events emitted so far, including updates to series, have been written or dropped. */
   async flush(): Promise<void> {
     for (const series of this.#series.values()) {
       series.timer?.cancel();
@@ -113,7 +116,7 @@ export class EventRecorder {
       try {
         await client.mergePatch(eventKind, key, patch, { attemptsMax: 3 });
       } catch (error) {
-        // Events are kept for an hour: the next one begins a new series.
+        // The API server keeps events for an hour. The next occurrence starts a new series.
         if (isFault(error, "NotFound")) this.#series.delete(seriesKey(notice));
         else throw error;
       }
@@ -177,7 +180,7 @@ function namespaceOf({ metadata }: KubeObject): string {
   return metadata.namespace ?? "default";
 }
 
-/** Puts an entry last and forgets the first one beyond the limit. */
+/** Inserts an entry as the newest, and evicts the oldest if the map exceeds its limit. */
 function setBounded<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);
   map.set(key, value);

@@ -4,8 +4,9 @@ import { isFault } from "./kube-error.ts";
 import type { KubeObject } from "./kube-object.ts";
 
 /**
- * Lets the pod that was seen go, and no successor of it, if the disruption budget allows it: so a drain and a rollout at the
- * same time do not take two. Gives the API server's words while it does not; undefined: it goes, or is gone.
+ * Evicts the observed pod, but never its replacement. An eviction respects the disruption budget, so a concurrent drain
+ * and rollout cannot take down two pods. Returns the API server's message if the budget forbids the eviction, or
+ * undefined if the pod is terminating or gone.
  */
 export async function evictPod(client: KubeClient, { metadata }: KubeObject): Promise<string | undefined> {
   const { namespace = "", name, uid } = metadata;

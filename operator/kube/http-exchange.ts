@@ -2,7 +2,7 @@ import { request as httpRequest, type Agent, type IncomingMessage } from "node:h
 import { request as httpsRequest } from "node:https";
 import { KubeError } from "./kube-error.ts";
 
-/** The largest answer that is read: a page of 500 objects, each of the largest size, stays below it only if they are few. */
+/** The maximum size of a response. A list page of 500 objects fits only if few of them have the maximum object size. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 /** One HTTP request. */
@@ -15,7 +15,7 @@ export interface HttpCall {
   readonly signal: AbortSignal;
 }
 
-/** Sends a request and gives back the answer as soon as its head is there. */
+/** Sends a request, and resolves with the response as soon as its headers have arrived. */
 export function openExchange({ method, url, headers, body, agent, signal }: HttpCall): Promise<IncomingMessage> {
   const send = url.protocol === "https:" ? httpsRequest : httpRequest;
   return new Promise((resolve, reject) => {
@@ -25,7 +25,7 @@ export function openExchange({ method, url, headers, body, agent, signal }: Http
   });
 }
 
-/** The whole body of an answer. */
+/** Reads the whole body of a response. */
 export async function readBody(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
@@ -39,7 +39,7 @@ export async function readBody(response: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString("utf8");
 }
 
-/** Codes of errors with which a connection never came about: the server has not seen the request. */
+/** Error codes that mean that no connection was established, so the server has not seen the request. */
 const NOT_SENT_CODES: ReadonlySet<string> = new Set([
   "ECONNREFUSED",
   "ENOTFOUND",
@@ -54,7 +54,7 @@ const NOT_SENT_CODES: ReadonlySet<string> = new Set([
   "ERR_TLS_CERT_ALTNAME_INVALID",
 ]);
 
-/** An error of the connection in words. */
+/** Converts a connection error into a `KubeError`. */
 export function connectionFault(error: unknown, server: string): KubeError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const text = error instanceof Error ? error.message || code : String(error);

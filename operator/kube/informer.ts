@@ -8,25 +8,25 @@ import { keyOf } from "./object-key.ts";
 import { Reflector } from "./reflector.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
-/** What an informer works with. */
+/** The dependencies and settings of an informer. */
 export interface InformerOptions<T extends KubeObject> {
   readonly client: KubeClient;
   readonly kind: ResourceKind<T>;
-  /** The namespaces to look at; undefined: all. */
+  /** The namespaces to watch. Undefined means all. */
   readonly namespaces: readonly string[] | undefined;
   readonly labelSelector?: string;
   readonly indexes?: Readonly<Record<string, IndexFunction<T>>>;
-  /** How often every key is handed out again, in case that one was handled wrongly. */
+  /** How often the handlers are notified of every object again, in case a change was mishandled. */
   readonly resyncPeriodMs: number;
   readonly clock: Clock;
   readonly random: () => number;
   readonly onProblem: (problem: string, error: KubeError) => void;
 }
 
-/** What is told a key, never an object: whoever handles it reads the newest state from the cache. */
+/** A handler of changes. It receives a key instead of an object, and reads the latest state from the cache. */
 export type KeyHandler = (key: string) => void;
 
-/** A cache of the objects of one kind that follows the API server, and hands out the keys of what has changed. */
+/** Caches the objects of one kind, keeps them current with a watch, and notifies handlers of the keys that change. */
 export class Informer<T extends KubeObject> {
   readonly #options: InformerOptions<T>;
   readonly #cache: ObjectCache<T>;
@@ -45,49 +45,49 @@ export class Informer<T extends KubeObject> {
     this.#reflectors = namespaces.map((namespace, index) => this.#createReflector(namespace, index));
   }
 
-  /** Whether the cache has been filled; before that an object that is missing may well exist. */
+  /** Whether the initial list has been loaded. Until then, an object that is missing from the cache may still exist. */
   get hasSynced(): boolean {
     return this.#unlisted.size === 0;
   }
 
-  /** Whenever the cache has been filled. */
+  /** Resolves when the initial list has been loaded. */
   synced(): Promise<void> {
     return this.#synced.promise;
   }
 
-  /** The object with that key, as last seen. */
+  /** Returns the cached object with this key. */
   get(key: string): T | undefined {
     return this.#cache.get(key);
   }
 
-  /** All objects, as last seen. */
+  /** Returns all cached objects. */
   list(): readonly T[] {
     return this.#cache.list();
   }
 
-  /** The objects with that value in an index, as last seen. */
+  /** Returns the cached objects that have this value in an index. */
   byIndex(name: string, value: string): readonly T[] {
     return this.#cache.byIndex(name, value);
   }
 
-  /** Hands out the key of each object that came, changed or went. */
+  /** Registers a handler for the key of each object that is added, changed or deleted. */
   onChange(handler: KeyHandler): void {
     this.#handlers.push(handler);
   }
 
-  /** Hands out, for each object that came, changed or went, what an index finds it under: its owner for instance. */
+  /** Registers a handler for the index values, such as the owner, of each object that is added, changed or deleted. */
   onIndexChange(name: string, handler: KeyHandler): void {
     const valuesOf = this.#options.indexes?.[name];
     if (!valuesOf) throw new Error(`unknown index "${name}" of ${this.#options.kind.plural}`);
     this.#indexHandlers.push({ valuesOf, handler });
   }
 
-  /** Takes an object as the API server has just answered with it, so that what we wrote is read from here at once. */
+  /** Caches an object that the API server has just returned, so that the operator reads its own writes at once. */
   remember(object: T): void {
     this.#cache.put(withOwnFieldsOnly(object));
   }
 
-  /** Begins to follow. A bug in a handler ends the process. */
+  /** Starts watching. An exception in a handler crashes the process. */
   start(): void {
     for (const reflector of this.#reflectors) void reflector.run();
     const { clock, resyncPeriodMs } = this.#options;
@@ -96,7 +96,7 @@ export class Informer<T extends KubeObject> {
     });
   }
 
-  /** Stops following; the cache stays as it is. */
+  /** Stops watching. The cache keeps its contents. */
   stop(): void {
     this.#resync?.cancel();
     for (const reflector of this.#reflectors) reflector.stop();
@@ -139,7 +139,9 @@ export class Informer<T extends KubeObject> {
   }
 }
 
-/** Who else has set which fields is often half of an object, and nobody here asks. */
+/**
+ * Drops the `managedFields` of other managers. They often make up half of an object, and the operator never reads them.
+ */
 function withOwnFieldsOnly<T extends KubeObject>(object: T): T {
   const { managedFields } = object.metadata;
   if (managedFields === undefined) return object;

@@ -1,10 +1,12 @@
 import { KubeError } from "./kube-error.ts";
 
-/** The longest line that is read: the API server keeps objects of at most 3 MiB. */
+/** The maximum length of a line. The API server stores objects of at most 3 MiB. */
 export const LINE_BYTES_MAX = 16 * 1024 * 1024;
 const NEWLINE = 10;
 
-/** The values of a stream of JSON texts, one a line, however the chunks are cut; a last line without an end is none. */
+/**
+ * Parses a stream with one JSON value per line, regardless of chunk boundaries. An unterminated last line is ignored.
+ */
 export async function* jsonLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<unknown, void, undefined> {
   let pending: Buffer[] = [];
   let pendingBytes = 0;

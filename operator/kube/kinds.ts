@@ -16,7 +16,7 @@ import type {
 import type { Stored } from "./kube-object.ts";
 import { namespacedKind, type ResourceKind } from "./resource-kind.ts";
 
-/** Kubernetes' own kinds that the operator deals with. */
+/** The built-in Kubernetes kinds that the operator uses. */
 export const podKind: ResourceKind<Stored<V1Pod>> = namespacedKind("v1", "Pod", "pods");
 export const secretKind: ResourceKind<Stored<V1Secret>> = namespacedKind("v1", "Secret", "secrets");
 export const configMapKind: ResourceKind<Stored<V1ConfigMap>> = namespacedKind("v1", "ConfigMap", "configmaps");
@@ -52,8 +52,8 @@ export const eventKind: ResourceKind<Stored<EventsV1Event>> = namespacedKind("ev
 /** The same events in the core API, which is the only one in which the role `view` may list them. */
 export const coreEventKind: ResourceKind<Stored<CoreV1Event>> = namespacedKind("v1", "Event", "events");
 
-/** The archivers. They are not watched. */
+/** The kind of the archivers' Deployments, which the operator does not watch. */
 export const deploymentKind: ResourceKind = namespacedKind("apps/v1", "Deployment", "deployments");
 
-/** cert-manager's. It is never watched, because it may not be installed. */
+/** cert-manager's Certificate kind. The operator never watches it, because cert-manager may not be installed. */
 export const certificateKind: ResourceKind = namespacedKind("cert-manager.io/v1", "Certificate", "certificates");

@@ -8,51 +8,51 @@ import type { ObjectKey } from "./object-key.ts";
 import type { ResourceKind, ResourceTarget } from "./resource-kind.ts";
 import { statusFault, statusMessage, type StatusBody } from "./status-fault.ts";
 
-/** Objects a page of a list. */
+/** The number of objects in each page of a list. */
 const PAGE_SIZE = 500;
 
 /** Which objects are listed or watched. */
 export interface Selection {
-  /** Without one, those of all namespaces. */
+  /** Defaults to all namespaces. */
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
 }
 
-/** Objects as they were at one moment. */
+/** A consistent list of objects at one resource version. */
 export interface ObjectList<T> {
   readonly items: readonly T[];
-  /** What a watch goes on from. */
+  /** The version from which a watch can continue. */
   readonly resourceVersion: string;
 }
 
-/** Where a watch begins, and how long it may last. */
+/** The starting version and the timeouts of a watch. */
 export interface WatchOptions extends Selection {
   readonly resourceVersion: string;
-  /** The server ends the watch after this time. */
+  /** The server closes the watch after this time. */
   readonly timeoutSeconds: number;
-  /** Given up when nothing at all has come for this time. */
+  /** The client aborts the watch if it receives no data for this long. */
   readonly idleTimeoutMs: number;
 }
 
-/** What a watch says; a bookmark has nothing but a resource version. */
+/** An event of a watch. A bookmark carries only a resource version. */
 export type WatchEvent<T> =
   | { readonly type: "ADDED" | "MODIFIED" | "DELETED"; readonly object: T }
   | { readonly type: "BOOKMARK"; readonly resourceVersion: string };
 
-/** What has to be so still for a deletion to happen. */
+/** The conditions that must still hold for a deletion to proceed. */
 export interface DeletePreconditions {
   readonly uid: string;
   readonly resourceVersion?: string;
 }
 
-/** How an object is deleted. */
+/** The options of a deletion. */
 export interface DeleteOptions extends CallLimits {
   readonly preconditions?: DeletePreconditions;
   readonly propagation?: "Background" | "Foreground" | "Orphan";
 }
 
-/** The API server's verbs, for objects of any kind. Every failure is a `KubeError`. */
+/** A Kubernetes API client for objects of any kind. Every failure is a `KubeError`. */
 export class KubeClient {
   readonly #caller: ApiCaller;
   readonly #fieldManager: string;
@@ -62,12 +62,12 @@ export class KubeClient {
     this.#fieldManager = options.fieldManager ?? FIELD_MANAGER;
   }
 
-  /** The object as it is now. */
+  /** Reads an object from the API server. */
   async get<T extends KubeObject>(kind: ResourceKind<T>, key: ObjectKey, limits: CallLimits = {}): Promise<T> {
     return (await this.#caller.call({ verb: "get", kind, target: key, ...limits })) as T;
   }
 
-  /** The object as it is now; undefined if there is none. */
+  /** Reads an object from the API server. Returns undefined if it does not exist. */
   async find<T extends KubeObject>(
     kind: ResourceKind<T>,
     key: ObjectKey,
@@ -81,7 +81,7 @@ export class KubeClient {
     }
   }
 
-  /** All selected objects, consistent and fresh: read through a quorum of etcd, never from an old cache. */
+  /** Lists all selected objects with a consistent (quorum) read, never from a stale cache. */
   async list<T extends KubeObject>(
     kind: ResourceKind<T>,
     selection: Selection = {},
@@ -90,13 +90,13 @@ export class KubeClient {
     try {
       return await this.#listPages(kind, selection, PAGE_SIZE, limits);
     } catch (error) {
-      // The pages took longer than the server keeps their moment: all at once then, as client-go does.
+      // The continue token has expired. List everything in one request, as client-go does.
       if (isFault(error, "Gone")) return this.#listPages(kind, selection, undefined, limits);
       throw error;
     }
   }
 
-  /** What happens to the selected objects from a resource version on, until the server ends it. */
+  /** Yields the changes to the selected objects after a resource version, until the server closes the watch. */
   async *watch<T extends KubeObject>(
     kind: ResourceKind<T>,
     options: WatchOptions,
@@ -114,7 +114,7 @@ export class KubeClient {
       yield parseWatchEvent(kind, line as WireEvent<T>);
   }
 
-  /** Makes a new object; `AlreadyExists` if there is one of that name. */
+  /** Creates an object. Fails with `AlreadyExists` if the name is taken. */
   async create<T extends KubeObject>(
     kind: ResourceKind<T>,
     object: DesiredKubeObject,
@@ -138,7 +138,7 @@ export class KubeClient {
     await this.#caller.call({ verb: "create", kind, target, query, body: withTypeMeta(kind, object), ...limits });
   }
 
-  /** Puts an object in place of the one with its resource version; `Conflict` if that has changed meanwhile. */
+  /** Replaces an object. Fails with `Conflict` if its resource version is out of date. */
   async update<T extends KubeObject>(
     kind: ResourceKind<T>,
     object: DesiredKubeObject,
@@ -154,7 +154,7 @@ export class KubeClient {
     })) as T;
   }
 
-  /** Changes what the patch names (RFC 7386); with a resource version in it only if nothing else has changed. */
+  /** Applies a JSON merge patch (RFC 7386). A resource version in the patch acts as a precondition. */
   async mergePatch<T extends KubeObject>(
     kind: ResourceKind<T>,
     target: ObjectKey & { readonly subresource?: string },
@@ -166,8 +166,8 @@ export class KubeClient {
   }
 
   /**
-   * Server-side apply: the fields given become the operator's and get these values, whoever had them before; or, without
-   * force, `Conflict` if somebody has set one of them otherwise.
+   * Performs a server-side apply, which sets the given fields and takes ownership of them from any other manager.
+   * Without `force`, it fails with `Conflict` if another manager has set one of them to a different value.
    */
   async apply<T extends KubeObject>(
     kind: ResourceKind<T>,
@@ -186,7 +186,7 @@ export class KubeClient {
     })) as T;
   }
 
-  /** Asks for a deletion; finalizers and the kubelet may take their time with it. */
+  /** Requests a deletion. Finalizers and the kubelet may delay it. */
   async delete(kind: ResourceKind, key: ObjectKey, options: DeleteOptions = {}): Promise<void> {
     const { preconditions, propagation = "Background", ...limits } = options;
     const body = {
@@ -198,15 +198,17 @@ export class KubeClient {
     await this.#caller.call({ verb: "delete", kind, target: key, body, ...limits });
   }
 
-  /** Asks for the deletion of a pod as a drain does: `TooManyRequests` while a disruption budget does not let it go. */
+  /**
+   * Requests the eviction of a pod, as a drain does. Fails with `TooManyRequests` while a disruption budget forbids it.
+   */
   async evict(pod: ResourceKind, key: ObjectKey, preconditions: DeletePreconditions): Promise<void> {
     const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: key, deleteOptions: { preconditions } };
     const target = { ...key, subresource: "eviction" };
-    // Whoever is not let go comes back later, and does not wait here.
+    // The caller retries a refused eviction later, so do not wait for it here.
     await this.#caller.call({ verb: "create", kind: pod, target, body, attemptsMax: 1 });
   }
 
-  /** Ends every connection: watches end with an error. */
+  /** Closes every connection. Open watches fail with an error. */
   close(): void {
     this.#caller.close();
   }
@@ -258,7 +260,10 @@ function parseWatchEvent<T extends KubeObject>(kind: ResourceKind<T>, { type, ob
   }
 }
 
-/** The items of a list do not say of which kind they are; owner references and events have to. */
+/**
+ * Adds `apiVersion` and `kind` if they are missing. The items of a list lack them, but owner references and events need
+ * them.
+ */
 function withTypeMeta<T extends DesiredKubeObject>(kind: ResourceKind, object: T): T {
   return object.kind === undefined ? { apiVersion: kind.apiVersion, kind: kind.kind, ...object } : object;
 }

@@ -1,38 +1,38 @@
-/** One field that the API server refuses. */
+/** A field that the API server has rejected, and the reason. */
 export interface FieldCause {
   readonly field: string;
   readonly reason: string;
   readonly message: string;
 }
 
-/** Every way in which a call can fail, as far as callers treat them differently. */
+/** The kinds of failed calls that callers need to tell apart. */
 export type KubeFault =
   | { readonly kind: "NotFound" }
   /** The object has changed since it was read. */
   | { readonly kind: "Conflict" }
   | { readonly kind: "AlreadyExists" }
-  /** What the call wants to go on from is no longer kept: list again. */
+  /** The requested resource version is not available, so the caller must list again. */
   | { readonly kind: "Gone" }
   | { readonly kind: "TooManyRequests"; readonly retryAfterMs?: number }
-  /** Not logged in: the token or certificate is not accepted. */
+  /** Authentication failed: the server does not accept the token or certificate. */
   | { readonly kind: "Unauthorized" }
   | { readonly kind: "Forbidden" }
-  /** The request itself is refused and will be again. */
+  /** The request itself is invalid, so a retry would fail too. */
   | { readonly kind: "Invalid"; readonly causes: readonly FieldCause[] }
-  /** The server cannot answer now; `isSent` false: it has certainly not seen the request. */
+  /** The server is temporarily unavailable. If `isSent` is false, it has certainly not seen the request. */
   | { readonly kind: "Unavailable"; readonly isSent: boolean; readonly retryAfterMs?: number }
-  /** No answer in time; whether the server acted is not known. */
+  /** No response arrived in time. The server may or may not have executed the request. */
   | { readonly kind: "Timeout" }
-  /** We are not the leader (any more): nothing was sent. */
+  /** This operator is not the leader, so the request was not sent. */
   | { readonly kind: "NotLeader" }
-  /** The caller has given up. */
+  /** The caller canceled the call. */
   | { readonly kind: "Cancelled" };
 
 /** A call to the API server that did not succeed. */
 export class KubeError extends Error {
   override readonly name = "KubeError";
   readonly fault: KubeFault;
-  /** The HTTP status, if there was an answer. */
+  /** The HTTP status, if there was a response. */
   readonly status: number | undefined;
 
   constructor(fault: KubeFault, message: string, options: ErrorOptions & { readonly status?: number } = {}) {
@@ -42,12 +42,12 @@ export class KubeError extends Error {
   }
 }
 
-/** Whether an error is a failed call of that kind. */
+/** Checks whether an error is a `KubeError` with one of these kinds of fault. */
 export function isFault(error: unknown, ...kinds: readonly KubeFault["kind"][]): error is KubeError {
   return error instanceof KubeError && kinds.includes(error.fault.kind);
 }
 
-/** How long the server wants to be left alone, if it said so. */
+/** Returns the retry delay that the server requested, if any. */
 export function retryAfterDelayMs(error: unknown): number | undefined {
   return error instanceof KubeError && "retryAfterMs" in error.fault ? error.fault.retryAfterMs : undefined;
 }

@@ -1,4 +1,4 @@
-/** The part of an object's metadata that this edge reads. */
+/** The part of an object's metadata that the operator reads. */
 export interface KubeMeta {
   readonly name: string;
   readonly namespace?: string;
@@ -14,7 +14,7 @@ export interface KubeMeta {
   readonly managedFields?: readonly ManagedFields[];
 }
 
-/** Who owns an object: when the owner goes, the object goes after it. */
+/** A reference to an object's owner. Kubernetes garbage-collects the object after its owner is deleted. */
 export interface OwnerReference {
   readonly apiVersion: string;
   readonly kind: string;
@@ -32,21 +32,21 @@ export interface ManagedFields {
   readonly fieldsV1?: unknown;
 }
 
-/** An object as the API server hands it out, in JSON: timestamps are text. */
+/** An object in the JSON form that the API server returns. Timestamps are strings. */
 export interface KubeObject {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: KubeMeta;
 }
 
-/** An object as somebody wants it; what kind it is says the `ResourceKind` that goes with it. */
+/** An object to be written. The `ResourceKind` that is passed with it determines its kind. */
 export interface DesiredKubeObject {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: { readonly name?: string; readonly namespace?: string };
 }
 
-/** An object of the client library's types as it travels: what the library makes a Date of is text. */
+/** The JSON form of a type of the Kubernetes client library, in which each Date is a string. */
 export type JsonOf<T> = T extends Date
   ? string
   : T extends readonly (infer Item)[]
@@ -55,7 +55,7 @@ export type JsonOf<T> = T extends Date
       ? { readonly [Key in keyof T]: JsonOf<T[Key]> }
       : T;
 
-/** An object of one of the library's types as the API server hands it out: it has a kind, a name and a uid. */
+/** A type of the client library as the API server returns it, which always includes a kind, a name and a UID. */
 export type Stored<T> = JsonOf<T> & {
   readonly apiVersion: string;
   readonly kind: string;

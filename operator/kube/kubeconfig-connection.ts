@@ -7,15 +7,20 @@ import { ConnectionError, type Connection, type Credentials } from "./connection
 /** kubectl checks only the entries that it uses, so an incomplete context or cluster elsewhere in the file is no error. */
 const SKIP_INCOMPLETE = { onInvalidEntry: "filter" } as const;
 
-/** Which kubeconfig and which of its contexts; without a file, kubectl's way of finding one. */
+/**
+ * Selects a kubeconfig and one of its contexts. Without a file, the kubeconfig is located as kubectl would locate it.
+ */
 export interface KubeconfigChoice {
   readonly file?: string;
   readonly context?: string;
 }
 
 /**
- * The way of kubectl: tokens, client certificates, exec plugins and OIDC, as the client library knows them. Loaded only
- * where it is needed: the library holds the models of all kinds, 90 MB that an operator in a pod does without.
+ * Builds a connection from a kubeconfig, as kubectl does. The client library handles tokens, client certificates, exec
+ * plugins and OIDC.
+ *
+ * Import this module only when it is needed. The library loads the models of all kinds, which take 90 MB that an
+ * operator in a pod can save.
  */
 export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
   const config = load(choice);
@@ -58,7 +63,10 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
   return config;
 }
 
-/** As in kubectl, the first file that defines a name or the current context wins. The library refuses a name that comes twice. */
+/**
+ * Merges one file into the config. As in kubectl, the first file that defines a name or the current context wins. The
+ * library's own merge rejects duplicate names.
+ */
 function mergeFile(config: KubeConfig, path: string): void {
   const added = new KubeConfig();
   try {

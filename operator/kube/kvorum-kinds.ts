@@ -8,7 +8,7 @@ import { API_VERSION, type KindDefinition } from "../types/kind.ts";
 import type { KubeObject } from "./kube-object.ts";
 import { namespacedKind, type ResourceKind } from "./resource-kind.ts";
 
-/** Our own kinds. */
+/** The kinds of Kvorum's custom resources. */
 export const clusterKind: ResourceKind<EtcdCluster> = toResourceKind(ETCD_CLUSTER);
 export const backupKind: ResourceKind<EtcdBackup> = toResourceKind(ETCD_BACKUP);
 export const backupScheduleKind: ResourceKind<EtcdBackupSchedule> = toResourceKind(ETCD_BACKUP_SCHEDULE);

@@ -7,42 +7,54 @@ import type { ObjectKey } from "./object-key.ts";
 
 type Lease = NonNullable<(typeof leaseKind)["objects"]>;
 
-/** The times of an election; client-go's defaults. */
+/** The timing of leader election. */
 export interface ElectionTimes {
-  /** So long after the last sign of a leader another may take over. */
+  /** How long a candidate waits after the last observed renewal before it takes over. */
   readonly leaseMs: number;
-  /** So long after its last renewal a leader gives up by itself; less than `leaseMs`, or there may be two. */
+  /**
+   * How long after its last renewal a leader steps down. It must be less than `leaseMs`, or there could be two leaders.
+   */
   readonly renewDeadlineMs: number;
-  /** Between two attempts. */
+  /** The interval between attempts to acquire or renew the lease. */
   readonly retryMs: number;
 }
 
-/** What client-go's leader election has by default. */
+/** The defaults of client-go's leader election. */
 export const ELECTION_TIMES: ElectionTimes = { leaseMs: 15_000, renewDeadlineMs: 10_000, retryMs: 2_000 };
 
-/** How much longer than `retryMs` a candidate may wait, so that candidates do not move in step (client-go: JitterFactor). */
+/**
+ * The maximum extra delay of a candidate as a multiple of `retryMs`, so that candidates do not retry in lockstep
+ * (client-go: JitterFactor).
+ */
 const CANDIDATE_JITTER = 1.2;
 
-/** What an elector works with. */
+/** The dependencies and settings of a leader elector. */
 export interface ElectorOptions {
-  /** A client of its own: election goes on while other calls queue up, and is the one thing that writes unasked. */
+  /**
+   * A dedicated client. The election must continue while other calls are queued, and only its writes skip the
+   * leadership check.
+   */
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: () => number;
   readonly lease: ObjectKey;
-  /** Nobody else's, not even an earlier process's in the same pod. */
+  /** A unique identity. It must differ even from that of an earlier process in the same pod. */
   readonly identity: string;
   readonly times?: ElectionTimes;
   readonly onAcquired: () => void;
-  /** Called at most once, after which the elector is dead: everything that this process does has to stop at once. */
+  /**
+   * Called at most once, when leadership is lost. The elector cannot be used afterwards, and the process must stop all
+   * work at once.
+   */
   readonly onLost: (reason: string) => void;
   readonly onProblem: (problem: string, error: KubeError) => void;
 }
 
 /**
- * Elects one of several processes by a Lease object, as client-go does. A lease is judged by this process's own clock,
- * from when it was last seen to change, so clocks need not agree. `isHolding` also turns false by time alone: a process
- * that was stopped for a while and goes on does nothing before it has looked at the clock.
+ * Elects a leader among several processes with a Lease object, as client-go does. Each process measures expiry on its
+ * own clock, from when it last saw the lease change, so clocks need not agree.
+ *
+ * `isHolding` checks the clock itself. A process that resumes after a long pause therefore cannot act as the leader.
  */
 export class LeaderElector {
   readonly #options: ElectorOptions;
@@ -50,7 +62,7 @@ export class LeaderElector {
   readonly #stopped = new AbortController();
   #state: "candidate" | "leading" | "over" = "candidate";
   #observed: { readonly lease: Lease; readonly atMs: number } | undefined;
-  /** When the request was sent that last renewed the lease. */
+  /** When the request that last renewed the lease was sent. */
   #renewedMs = 0;
   #deadline: Timer | undefined;
   #loop: Promise<void> | undefined;
@@ -66,17 +78,20 @@ export class LeaderElector {
     return this.#state === "leading" && clock.monotonicMs() < this.#renewedMs + this.#times.renewDeadlineMs;
   }
 
-  /** Who holds the lease as far as is known. */
+  /** Returns the last observed holder of the lease. */
   holder(): string | undefined {
     return leaseHolder(this.#observed?.lease);
   }
 
-  /** Begins to stand for election, until it is lost or `stop`. */
+  /** Starts campaigning. The elector runs until it loses leadership or `stop` is called. */
   start(): void {
     this.#loop ??= this.#run();
   }
 
-  /** Stops renewing and gives the lease away, so that another need not wait for it to end. Stop all work before. */
+  /**
+   * Stops renewing and releases the lease, so that the next leader need not wait for it to expire. Stop all work before
+   * calling this.
+   */
   async stop(): Promise<void> {
     const wasHolding = this.isHolding();
     this.#state = "over";
@@ -128,7 +143,10 @@ export class LeaderElector {
     this.#onLeaseWritten(await client.create(leaseKind, object, this.#limits()), sentMs);
   }
 
-  /** Writes our name into the lease; false if it has changed or gone since it was read. */
+  /**
+   * Writes this process's identity into the lease. Returns false if the lease has changed or been deleted since it was
+   * read.
+   */
   async #update(lease: Lease, sentMs: number): Promise<boolean> {
     try {
       const object = { ...lease, spec: this.#buildSpec(lease) };
@@ -190,13 +208,13 @@ export class LeaderElector {
     try {
       await client.update(leaseKind, object, { timeoutMs: this.#times.retryMs, attemptsMax: 1 });
     } catch (error) {
-      // It ends by itself then.
+      // If the release fails, the lease expires by itself.
       if (!(error instanceof KubeError)) throw error;
     }
   }
 
   #limits(): { readonly timeoutMs: number; readonly attemptsMax: number; readonly signal: AbortSignal } {
-    // Half the deadline: a request that hangs leaves time for another one.
+    // Use half the deadline, so that a request that hangs leaves time for another one.
     return { timeoutMs: this.#times.renewDeadlineMs / 2, attemptsMax: 1, signal: this.#stopped.signal };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The smallest merge patch (RFC 7386) that makes one JSON value of another; undefined if they are the same. What is
- * undefined counts as missing; lists are replaced whole.
+ * Computes the smallest merge patch (RFC 7386) that turns one JSON value into another. Returns undefined if they are
+ * equal. Undefined fields count as missing, and lists are replaced as a whole.
  */
 export function mergePatch(from: unknown, to: object): Readonly<Record<string, unknown>> | undefined {
   const before = isObject(from) ? from : {};
@@ -12,13 +12,13 @@ export function mergePatch(from: unknown, to: object): Readonly<Record<string, u
     patch[name] = isObject(oldValue) && isObject(value) ? (mergePatch(oldValue, value) ?? {}) : value;
   }
   for (const name of Object.keys(before)) {
-    // The protocol's word for "take it away".
+    // In a merge patch, null removes the key.
     if (before[name] !== undefined && after[name] === undefined) patch[name] = null;
   }
   return Object.keys(patch).length === 0 ? undefined : patch;
 }
 
-/** Whether two JSON values say the same, in whatever order their fields are. */
+/** Checks whether two JSON values are deeply equal, ignoring the order of their fields. */
 export function isSame(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (Array.isArray(left) || Array.isArray(right)) {

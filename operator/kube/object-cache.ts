@@ -3,15 +3,18 @@ import type { KubeObject } from "./kube-object.ts";
 import { keyOf } from "./object-key.ts";
 import { isOlder } from "./resource-version.ts";
 
-/** Under which values of an index an object is found. */
+/** Returns the values under which an index stores an object. */
 export type IndexFunction<T> = (object: T) => readonly string[];
 
-/** What hears of every change: the object before and after it, one of which is missing when it came or went. */
+/**
+ * Called for every change with the object before and after it. `before` is undefined for an addition, and `after` for a
+ * deletion.
+ */
 export type ChangeListener<T> = (before: T | undefined, after: T | undefined) => void;
 
 /**
- * The objects of one kind as last seen, found by key or by index. It never goes back: what is older than what it holds is
- * not taken, so an object that we have just written and put here ourselves is not replaced by the past when the watch
+ * Caches the objects of one kind, by key and by index. It ignores versions that are older than the cached one. An
+ * object that the operator has just written and cached is therefore not replaced by a stale version while the watch
  * catches up.
  */
 export class ObjectCache<T extends KubeObject> {
@@ -32,24 +35,24 @@ export class ObjectCache<T extends KubeObject> {
     return this.#objects.size;
   }
 
-  /** The object with that key. */
+  /** Returns the object with this key. */
   get(key: string): T | undefined {
     return this.#objects.get(key);
   }
 
-  /** All objects. */
+  /** Returns all objects. */
   list(): readonly T[] {
     return [...this.#objects.values()];
   }
 
-  /** The objects that have that value in an index. */
+  /** Returns the objects that have this value in an index. */
   byIndex(name: string, value: string): readonly T[] {
     const index = this.#indexes.get(name);
     if (!index) throw new Error(`unknown index "${name}": the indexes are ${[...this.#indexes.keys()].join(", ")}`);
     return [...(index.keys.get(value) ?? [])].flatMap((key) => this.#objects.get(key) ?? []);
   }
 
-  /** Takes an object that was seen, unless a later state of it is known. */
+  /** Stores an object, unless the same or a newer version is cached. */
   put(object: T): void {
     const before = this.#objects.get(keyOf(object));
     const { resourceVersion } = object.metadata;
@@ -59,7 +62,7 @@ export class ObjectCache<T extends KubeObject> {
     this.#set(keyOf(object), before, object);
   }
 
-  /** Lets go of an object that was seen to be deleted, unless a later one of that name is known. */
+  /** Removes a deleted object, unless a newer one with the same name is cached. */
   remove(object: T): void {
     const before = this.#objects.get(keyOf(object));
     if (!before || isOlder(object.metadata.resourceVersion, before.metadata.resourceVersion)) return;
@@ -67,8 +70,8 @@ export class ObjectCache<T extends KubeObject> {
   }
 
   /**
-   * Takes a whole list, of one namespace or of all: what is not in it is gone, unless it is later than the list. With
-   * `isNewHistory` nothing is later: the server was set back to an earlier state, and that is how it is now.
+   * Replaces the objects of one namespace, or of all, with a complete list. Cached objects that are newer than the list
+   * are kept. With `isNewHistory` the list always wins, because the server has been rolled back to an earlier state.
    */
   replace(list: ObjectList<T>, namespace: string | undefined, isNewHistory: boolean): void {
     const isNewerThanList = ({ metadata }: T): boolean =>

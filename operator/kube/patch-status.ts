@@ -5,9 +5,9 @@ import { mergePatch } from "./merge-patch.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
 /**
- * Makes an object's status be as wanted, if it is not. It happens only if nothing else about the object has changed since
- * it was read, else it fails with `Conflict`: whoever decides on a status has to have seen what it replaces. The answer is
- * put into `memory` before this returns, so that nobody afterwards decides on the old one.
+ * Patches an object's status if it differs from the given one. Fails with `Conflict` if the object has changed since it
+ * was read, because a new status must be based on the one that it replaces. The response is stored in `cache` before
+ * this returns, so that no later decision uses the old status.
  */
 export async function patchStatus<T extends KubeObject & { readonly status?: unknown }>(
   client: KubeClient,

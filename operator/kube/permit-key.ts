@@ -4,13 +4,13 @@ import type { KubeClient } from "./kube-client.ts";
 import { isFault } from "./kube-error.ts";
 import { secretKind } from "./kinds.ts";
 
-/** Where in the Secret the key is: an ed25519 private key as PEM (PKCS #8). */
+/** The Secret's data key that holds the ed25519 private key, as PEM (PKCS #8). */
 export const PERMIT_KEY_FIELD = "ed25519.pem";
 
 /**
- * The key that permits are signed with, as PEM: made by `generate` at the operator's first start, the same ever after,
- * however many operators start at once. Members with an empty disk wait for a permit signed with it, so it is never
- * replaced, and the Secret is immutable.
+ * Returns the key that signs permits, as PEM. `generate` creates it when the operator first starts, and operators that
+ * start concurrently all get the same key. Members with an empty disk wait for a permit signed with this key, so it is
+ * never replaced and the Secret is immutable.
  */
 export async function permitKey(client: KubeClient, namespace: string, generate: () => string): Promise<string> {
   const key = { namespace, name: PERMIT_KEY_SECRET };
@@ -40,7 +40,7 @@ async function createSecret(
   try {
     return await client.create(secretKind, secret);
   } catch (error) {
-    // Another operator was quicker, or it was this one, whose answer was lost.
+    // Another operator may have created the Secret first, or this request succeeded and its response was lost.
     if (!isFault(error, "AlreadyExists", "Timeout", "Unavailable")) throw error;
     return client.get(secretKind, { namespace, name: PERMIT_KEY_SECRET });
   }

@@ -5,27 +5,32 @@ import type { KubeObject } from "./kube-object.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 import { isOlder } from "./resource-version.ts";
 
-/** The server ends a watch after a random time in this range, so that watches move to other API servers in time. */
+/**
+ * The server closes a watch after a random time in this range, so that watches eventually move to other API servers.
+ */
 const WATCH_SECONDS_MIN = 300;
 const WATCH_SECONDS_MAX = 600;
-/** A watch with nothing to say sends a bookmark about once a minute: after three without one something is wrong. */
+/** An idle watch receives a bookmark about once a minute. After three minutes without data, it counts as broken. */
 const IDLE_TIMEOUT_MS = 180_000;
-/** Waits between failed attempts, doubled each time. */
+/** The range of the backoff between failed attempts. The delay doubles each time. */
 const RECONNECT_MIN_MS = 500;
 const RECONNECT_MAX_MS = 10_000;
-/** A watch that has lasted this long was a good one. */
+/** A watch that has lasted this long counts as successful. */
 const HEALTHY_WATCH_MS = 5_000;
-/** After so many failed watches in a row it may be that where they go on from is the trouble: list again. */
+/** After this many consecutive failures the reflector lists again, because the resource version may be the cause. */
 const WATCH_FAILURES_MAX = 5;
 
-/** Where the objects go. */
+/** Receives the lists and watch events of a reflector. */
 export interface ReflectorSink<T> {
-  /** `isNewHistory`: the server was set back, by a restore for instance; what was seen later never was. */
+  /**
+   * Receives a complete list. `isNewHistory` means that the server was rolled back, for example by a restore, so any
+   * newer versions seen before are invalid.
+   */
   onList(list: ObjectList<T>, isNewHistory: boolean): void;
   onEvent(event: Exclude<WatchEvent<T>, { type: "BOOKMARK" }>): void;
 }
 
-/** What a reflector works with. */
+/** The dependencies and settings of a reflector. */
 export interface ReflectorOptions<T extends KubeObject> {
   readonly client: KubeClient;
   readonly kind: ResourceKind<T>;
@@ -33,20 +38,20 @@ export interface ReflectorOptions<T extends KubeObject> {
   readonly clock: Clock;
   readonly random: () => number;
   readonly sink: ReflectorSink<T>;
-  /** Hears why the objects are not up to date. */
+  /** Called when a list or watch fails, which leaves the objects out of date. */
   readonly onProblem: (problem: string, error: KubeError) => void;
 }
 
 /**
- * Follows the objects of one selection: lists them once, then watches from there on. A watch that ends is begun again
- * where it was; only when the server no longer keeps that place, or says nothing at all, are the objects listed again.
+ * Lists the selected objects once and then watches them. A watch that ends is resumed from its last resource version.
+ * The reflector lists again only if the server has dropped that version, or if watches time out or keep failing.
  */
 export class Reflector<T extends KubeObject> {
   readonly #options: ReflectorOptions<T>;
   readonly #stopped = new AbortController();
-  /** Where the watch goes on; undefined: list first. */
+  /** The version from which the watch resumes. Undefined means that a list is needed first. */
   #resourceVersion: string | undefined;
-  /** The latest state seen. A fresh list is never older, unless the server itself has gone back. */
+  /** The latest version seen. A new list is never older, unless the server has been rolled back. */
   #latestVersion: string | undefined;
   #failures = 0;
 
@@ -54,7 +59,7 @@ export class Reflector<T extends KubeObject> {
     this.#options = options;
   }
 
-  /** Follows until `stop`. */
+  /** Lists and watches until `stop` is called. */
   async run(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
@@ -69,7 +74,7 @@ export class Reflector<T extends KubeObject> {
     }
   }
 
-  /** Ends at once; what is on its way is dropped. */
+  /** Stops at once, and drops any events in flight. */
   stop(): void {
     this.#stopped.abort();
   }
@@ -104,7 +109,7 @@ export class Reflector<T extends KubeObject> {
     } finally {
       if (events > 0 || clock.monotonicMs() - startMs >= HEALTHY_WATCH_MS) this.#failures = 0;
     }
-    // A server that ends watches as soon as they begin must not be asked in a loop.
+    // Back off if the server closes watches immediately, to avoid a busy loop.
     if (events === 0 && clock.monotonicMs() - startMs < HEALTHY_WATCH_MS) this.#failures++;
   }
 
@@ -115,8 +120,9 @@ export class Reflector<T extends KubeObject> {
 
   #handleFailure(error: KubeError): void {
     const { onProblem, kind } = this.#options;
-    // Silence took its time: no further wait. But it may be that the server was set back and waits itself, for the version
-    // that we have named (kube-apiserver opens such a watch and says nothing): only a list tells.
+    // An idle timeout has already taken long enough, so it needs no backoff. It does need a new list: the server may
+    // have been rolled back and be waiting for the requested version. kube-apiserver accepts such a watch and then
+    // sends nothing.
     const isIdleTimeout = isFault(error, "Timeout") && error.status === undefined;
     if (!isIdleTimeout) this.#failures++;
     const isDown = error.fault.kind === "Unavailable" && !error.fault.isSent;

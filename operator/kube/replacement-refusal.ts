@@ -30,7 +30,7 @@ export async function replacementRefusal(
     await client.dryRunCreate(kind, replacement, SHORT_CALL_LIMITS);
     return undefined;
   } catch (error) {
-    // The API server looks at the name only after validation and admission.
+    // The API server checks the name only after validation and admission.
     if (isFault(error, "AlreadyExists")) return undefined;
     if (isInconclusive(error)) return undefined;
     if (isFault(error, "Forbidden")) return fitsQuota(error.message, freed) ? undefined : error.message;
@@ -42,7 +42,7 @@ export async function replacementRefusal(
 }
 
 function isInconclusive(error: unknown): boolean {
-  // Without a status, it is the operator's own timeout. Slow webhooks may still admit the object after that.
+  // A timeout without a status is the operator's own. Slow webhooks might still admit the object after it.
   if (isFault(error, "Timeout")) return error.status === undefined;
   if (isFault(error, "Forbidden")) return NOT_AUTHORIZED.test(error.message);
   return isFault(error, "Invalid") && NO_DRY_RUN.test(error.message);

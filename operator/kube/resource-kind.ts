@@ -1,6 +1,6 @@
 import type { KubeObject } from "./kube-object.ts";
 
-/** A kind of objects: how they are addressed, and of which type they are. */
+/** Describes a Kubernetes kind: how its objects are addressed, and their TypeScript type. */
 export interface ResourceKind<T extends KubeObject = KubeObject> {
   /** `v1` for the core group, else `group/version`. */
   readonly apiVersion: string;
@@ -8,18 +8,18 @@ export interface ResourceKind<T extends KubeObject = KubeObject> {
   /** The name in paths and in RBAC rules. */
   readonly plural: string;
   readonly isNamespaced: boolean;
-  /** Never there: it carries the type of the objects. */
+  /** Never set. It only carries the type of the objects. */
   readonly objects?: T;
 }
 
-/** Which objects of a kind a path names: all, those of a namespace, one, or a part of one. */
+/** The target of a request: all objects of a kind, those in a namespace, one object, or a subresource of one. */
 export interface ResourceTarget {
   readonly namespace?: string;
   readonly name?: string;
   readonly subresource?: string;
 }
 
-/** A namespaced kind of objects. */
+/** Defines a namespaced kind. */
 export function namespacedKind<T extends KubeObject>(
   apiVersion: string,
   kind: string,
@@ -28,7 +28,7 @@ export function namespacedKind<T extends KubeObject>(
   return { apiVersion, kind, plural, isNamespaced: true };
 }
 
-/** The path of objects of a kind below the API server's address. */
+/** Returns the URL path of a target, relative to the API server's address. */
 export function resourcePath(kind: ResourceKind, { namespace, name, subresource }: ResourceTarget): string {
   if (kind.isNamespaced && name !== undefined && !namespace) {
     throw new Error(`${kind.kind} ${name}: this kind is namespaced, but no namespace was given`);

@@ -1,8 +1,11 @@
 import type { KubeFault } from "./kube-error.ts";
 
-/** How often one call is tried in all. */
+/** The maximum number of attempts for one call. */
 export const CALL_ATTEMPTS_MAX = 5;
-/** Who is told to come back later than this does not wait here: the work queue has better things to do meanwhile. */
+/**
+ * A call with a longer Retry-After fails instead of waiting, so that the work queue can handle other keys in the
+ * meantime.
+ */
 export const RETRY_AFTER_MAX_MS = 10_000;
 const BACKOFF_MIN_MS = 200;
 const BACKOFF_MAX_MS = 5_000;
@@ -10,17 +13,18 @@ const BACKOFF_MAX_MS = 5_000;
 /** A call that failed. */
 export interface FailedCall {
   readonly fault: KubeFault;
-  /** Whether doing it twice is the same as doing it once. */
+  /** Whether repeating the request has the same effect as sending it once. */
   readonly isIdempotent: boolean;
-  /** Which attempt it was, from 1 on. */
+  /** The number of the failed attempt, starting at 1. */
   readonly attempt: number;
-  /** How often it may be tried; at most `CALL_ATTEMPTS_MAX`. */
+  /** The maximum number of attempts. It is capped at `CALL_ATTEMPTS_MAX`. */
   readonly attemptsMax: number;
 }
 
 /**
- * How long to wait before trying again; undefined: not at all. What the server has certainly not done is tried again
- * whatever it is, what it may have done only if doing it twice does no harm. What was refused is never repeated.
+ * Returns the delay before the next attempt, or undefined if the call must not be retried. After a transient failure,
+ * any request is retried if the server has certainly not executed it. One that the server may have executed is retried
+ * only if it is idempotent. A rejected request is never retried.
  */
 export function retryDelayMs(call: FailedCall, random: () => number): number | undefined {
   if (call.attempt >= Math.min(call.attemptsMax, CALL_ATTEMPTS_MAX) || !mayRetry(call)) return undefined;
@@ -35,7 +39,7 @@ function mayRetry({ fault, isIdempotent }: FailedCall): boolean {
     case "TooManyRequests":
       return true;
     case "Unavailable":
-      // With Retry-After the server says that it has turned the request away (client-go: IsRetryableError).
+      // Retry-After means that the server has not processed the request (client-go: IsRetryableError).
       return isIdempotent || !fault.isSent || fault.retryAfterMs !== undefined;
     case "Timeout":
       return isIdempotent;

@@ -5,8 +5,8 @@ import type { KubeObject } from "./kube-object.ts";
 import type { ResourceKind } from "./resource-kind.ts";
 
 /**
- * Puts a finalizer on an object, or takes it away, which lets a deletion go through. It happens only if nothing else about
- * the object has changed since it was read. An object that is gone holds no finalizer: taking one away from it is done.
+ * Adds a finalizer to an object, or removes it so that a deletion can complete. The write succeeds only if the object
+ * has not changed since it was read. Removing a finalizer from an object that is gone counts as success.
  */
 export async function setFinalizer<T extends KubeObject>(
   client: KubeClient,

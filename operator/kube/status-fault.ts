@@ -1,6 +1,8 @@
 import type { FieldCause, KubeFault } from "./kube-error.ts";
 
-/** metav1.Status, as far as it is read; anything of it may be missing when a proxy answers. */
+/**
+ * The fields of metav1.Status that the operator reads. Any of them may be missing if the response comes from a proxy.
+ */
 export interface StatusBody {
   readonly code?: number;
   readonly reason?: string;
@@ -11,7 +13,7 @@ export interface StatusBody {
   };
 }
 
-/** What an answer that is no success means for the caller. */
+/** Classifies an error response as a `KubeFault`. */
 export function statusFault(status: number, body: StatusBody, retryAfterHeader: string | undefined): KubeFault {
   const retryAfter = parseRetryAfter(body, retryAfterHeader);
   if (isTooNewVersion(body)) return { kind: "Gone" };
@@ -37,12 +39,15 @@ export function statusFault(status: number, body: StatusBody, retryAfterHeader: 
   }
 }
 
-/** What the server says, with the fields that it refuses; in plain words where it says nothing. */
+/** Returns the server's message, which names any rejected fields, or a default message if there is none. */
 export function statusMessage(status: number, body: StatusBody): string {
   return body.message ?? `the API server returned HTTP status ${String(status)} without a message`;
 }
 
-/** We have seen a later state than the server has: it was restored from a backup. Only listing again helps. */
+/**
+ * Checks whether the requested version is newer than the server's, as after a restore from a backup. Only a new list
+ * helps then.
+ */
 function isTooNewVersion({ details }: StatusBody): boolean {
   return details?.causes?.some(({ reason }) => reason === "ResourceVersionTooLarge") ?? false;
 }

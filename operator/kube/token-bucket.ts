@@ -1,10 +1,10 @@
-/** So many at once, so many a second afterwards. */
+/** The size of a bucket, and the rate at which it refills. */
 export interface TokenBucketLimits {
   readonly burst: number;
   readonly perSecond: number;
 }
 
-/** Says when the next one may go. Time is told to it. */
+/** A token bucket rate limiter. Callers pass in the current time. */
 export class TokenBucket {
   readonly #limits: TokenBucketLimits;
   #tokens: number;
@@ -16,14 +16,14 @@ export class TokenBucket {
     this.#refilledMs = nowMs;
   }
 
-  /** Takes one, now or on credit: how long to wait for it. */
+  /** Takes a token even if the bucket is empty. Returns how many milliseconds the caller must wait before using it. */
   reserve(nowMs: number): number {
     this.#refill(nowMs);
     this.#tokens--;
     return this.#tokens >= 0 ? 0 : (-this.#tokens / this.#limits.perSecond) * 1000;
   }
 
-  /** Takes one if there is one. */
+  /** Takes a token if one is available, and returns whether it did. */
   tryTake(nowMs: number): boolean {
     this.#refill(nowMs);
     if (this.#tokens < 1) return false;

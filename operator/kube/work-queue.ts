@@ -36,7 +36,7 @@ export interface WorkQueueOptions {
   readonly random: () => number;
   /** Called for each failure, with the number of consecutive failures and the delay before the retry. */
   readonly onError: (key: string, error: unknown, failures: number, retryMs: number) => void;
-  /** Returns the retry delay that an error itself asks for. The queue waits at least that long. */
+  /** Returns the retry delay that an error specifies, if any. The queue waits at least that long. */
   readonly retryAfterDelayMs?: (error: unknown) => number | undefined;
   readonly observer?: QueueObserver;
 }

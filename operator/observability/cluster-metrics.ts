@@ -1,8 +1,8 @@
 import type { LabelledValue, Registry } from "./registry.ts";
 
-/** What is exported about one cluster; what is undefined has no series. */
+/** The metric values of one cluster. An undefined value has no series. */
 export interface ClusterSample {
-  /** Unix time of the look that all this comes from. */
+  /** Unix time at which these values were observed. */
   readonly observedAtSeconds?: number;
   readonly desiredMembers?: number;
   readonly readyMembers?: number;
@@ -21,14 +21,14 @@ export interface ClusterSample {
   readonly members: readonly MemberSample[];
 }
 
-/** What is exported about one condition. */
+/** The metric values of one condition. */
 export interface ConditionSample {
   readonly type: string;
   readonly status: "True" | "False" | "Unknown";
   readonly reason: string;
 }
 
-/** What is exported about one member. */
+/** The metric values of one member. */
 export interface MemberSample {
   readonly name: string;
   readonly isLeader: boolean;
@@ -45,7 +45,10 @@ export interface LabelledSample {
 
 const CONDITION_VALUES = { True: 1, False: 0, Unknown: -1 } as const;
 
-/** The clusters' own gauges, `kvorum_cluster_*`: set at each look at a cluster, gone when it is forgotten. */
+/**
+ * The per-cluster gauges, `kvorum_cluster_*`. They are updated each time a cluster is observed, and removed by
+ * `forget`.
+ */
 export class ClusterMetrics {
   readonly #clusters = new Map<string, LabelledSample>();
   #externalSamples: () => readonly LabelledSample[] = () => [];
@@ -138,7 +141,7 @@ export class ClusterMetrics {
     );
   }
 
-  /** What was found out about a cluster. */
+  /** Stores the latest sample of a cluster. */
   set(namespace: string, name: string, sample: ClusterSample): void {
     this.#clusters.set(`${namespace}/${name}`, { labels: { namespace, cluster: name }, sample });
   }
@@ -148,7 +151,7 @@ export class ClusterMetrics {
     this.#externalSamples = samples;
   }
 
-  /** The cluster is no more. */
+  /** Removes the series of a deleted cluster. */
   forget(namespace: string, name: string): void {
     this.#clusters.delete(`${namespace}/${name}`);
   }

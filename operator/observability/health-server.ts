@@ -2,30 +2,30 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import type { Registry } from "./registry.ts";
 
-/** One thing that has to be so; what it returns is why it is not. */
+/** A named health check. `check` returns the reason for a failure, or undefined if it passes. */
 export interface HealthCheck {
   readonly name: string;
   readonly check: () => string | undefined;
 }
 
-/** Where to listen; port 0 is any that is free. */
+/** An address to listen on. Port 0 selects any free port. */
 export interface ListenAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** What is served at which address; undefined: not served. Equal addresses share a listener. */
+/** The options of a `HealthServer`. An undefined address disables its endpoints. Equal addresses share a listener. */
 export interface HealthServerOptions {
   readonly metricsAddress: ListenAddress | undefined;
   readonly healthAddress: ListenAddress | undefined;
   readonly registry: Registry;
-  /** Why the process should be killed: `/healthz`. */
+  /** The checks for `/healthz`. A failure means that the process should be killed. */
   readonly livenessChecks: readonly HealthCheck[];
-  /** Why the process should not be counted on yet: `/readyz`. */
+  /** The checks for `/readyz`. A failure means that the process is not ready yet. */
   readonly readinessChecks: readonly HealthCheck[];
 }
 
-/** An address that cannot be listened at: a message for who set it. */
+/** Thrown if the server cannot listen on an address. The message is meant for the user who configured it. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
 }
@@ -42,7 +42,7 @@ export class HealthServer {
     this.#options = options;
   }
 
-  /** Listens; the addresses taken, those for metrics first. */
+  /** Starts listening. Returns the bound addresses, with the metrics address first. */
   async start(): Promise<readonly AddressInfo[]> {
     const { metricsAddress, healthAddress, registry, livenessChecks, readinessChecks } = this.#options;
     const metrics: Routes = { "/metrics": (response) => void scrape(registry, response) };
@@ -57,7 +57,7 @@ export class HealthServer {
     return this.#servers.map((server) => server.address() as AddressInfo);
   }
 
-  /** Ends all connections. */
+  /** Stops listening and closes all connections. */
   async stop(): Promise<void> {
     await Promise.all(
       this.#servers.splice(0).map((server) => {
@@ -99,7 +99,7 @@ async function scrape(registry: Registry, response: ServerResponse): Promise<voi
   response.writeHead(200, { "Content-Type": contentType }).end(text);
 }
 
-/** The form of Kubernetes' own components: a line for each check. */
+/** Runs the checks and responds with one line for each, in the format of Kubernetes' own components. */
 function respondWithChecks(checks: readonly HealthCheck[], response: ServerResponse): void {
   const results = checks.map(({ name, check }) => ({ name, problem: check() }));
   const isHealthy = results.every(({ problem }) => problem === undefined);

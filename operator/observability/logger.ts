@@ -1,32 +1,35 @@
 import { pino, type DestinationStream, type Logger as Pino } from "pino";
 
-/** What a log line carries besides its message; bigint ids are to be given as hexadecimal text. */
+/** The structured fields of a log line. Pass bigint IDs as hexadecimal strings. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Structured logging. */
+/** A structured logger. */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** A logger whose every line has these fields. */
+  /** Returns a logger that adds these fields to every line. */
   with(fields: LogFields): Logger;
 }
 
-/** The least of what is logged. */
+/** The minimum severity to log. */
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-/** How a line looks: one JSON object for machines, or words for people. */
+/** The format of a log line: a JSON object for machines, or text for people. */
 export type LogFormat = "json" | "text";
 
-/** What a log is written with. */
+/** The options for creating a logger. */
 export interface LoggerOptions {
   readonly level: LogLevel;
   readonly format: LogFormat;
   readonly destination: DestinationStream;
 }
 
-/** A logger. An `error` field may be an Error: its message, its causes and, from level debug on, its stack are written. */
+/**
+ * Creates the operator's logger. If the `error` field is an Error, the logger writes its message and causes. At level
+ * debug, it also writes the stack.
+ */
 export function operatorLogger({ level, format, destination }: LoggerOptions): Logger {
   const output = format === "json" ? destination : { write: (line: string) => destination.write(formatTextLine(line)) };
   const logger = pino(
@@ -43,14 +46,14 @@ export function operatorLogger({ level, format, destination }: LoggerOptions): L
   return wrap(logger);
 }
 
-/** An error with everything that caused it, in one line. */
+/** Formats an error and its chain of causes as one string. */
 export function errorText(error: unknown, hasStack = false): string {
   if (!(error instanceof Error)) return String(error);
   const text = hasStack ? (error.stack ?? error.message) : error.message;
   return error.cause === undefined ? text : `${text}: ${errorText(error.cause, hasStack)}`;
 }
 
-/** Our order of arguments over pino's. */
+/** Adapts pino, which takes the fields before the message, to the `Logger` interface. */
 function wrap(logger: Pino): Logger {
   return {
     debug: (message, fields = {}) => logger.debug(fields, message),
@@ -61,7 +64,7 @@ function wrap(logger: Pino): Logger {
   };
 }
 
-/** `12:30:01.123 warn  message  key=value`. */
+/** Converts a JSON log line to text, such as `12:30:01.123 warn  message  key=value`. */
 function formatTextLine(line: string): string {
   const { level, ts, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const pairs = Object.entries(fields).map(

@@ -2,7 +2,7 @@ import type { CounterMetric, GaugeMetric, HistogramMetric, Registry } from "./re
 
 const DURATION_BUCKETS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 
-/** A call to the API server that is over. */
+/** A completed request to the API server. */
 export interface CompletedApiCall {
   readonly verb: string;
   readonly resource: string;
@@ -10,7 +10,10 @@ export interface CompletedApiCall {
   readonly durationMs: number;
 }
 
-/** What one controller's work queue tells; names are those of controller-runtime where it has the same. */
+/**
+ * Receives the events of one controller's work queue. The metrics use controller-runtime's names where it has an
+ * equivalent.
+ */
 export interface ControllerObserver {
   added(): void;
   depth(keys: number): void;
@@ -19,7 +22,7 @@ export interface ControllerObserver {
   retried(): void;
 }
 
-/** What the operator counts about itself. */
+/** The operator's metrics about itself. */
 export class OperatorMetrics {
   readonly #calls: CounterMetric;
   readonly #callSeconds: HistogramMetric;
@@ -81,23 +84,23 @@ export class OperatorMetrics {
     );
   }
 
-  /** A call is over. */
+  /** Records a completed request to the API server. */
   recordApiCall({ verb, resource, code, durationMs }: CompletedApiCall): void {
     this.#calls.add(1, { verb, resource, code });
     this.#callSeconds.observe(durationMs / 1000, { verb, resource });
   }
 
-  /** A list or watch has to be begun again. */
+  /** Counts a list or watch that has to be restarted. */
   recordWatchProblem(resource: string): void {
     this.#watchProblems.add(1, { resource });
   }
 
-  /** Whether this operator is the one that acts. */
+  /** Records whether this operator is the leader. */
   setLeader(isLeader: boolean): void {
     this.#leader.set(isLeader ? 1 : 0);
   }
 
-  /** What the work queue of a controller tells its story to. */
+  /** Returns the observer to which a controller's work queue reports its events. */
   controller(name: string): ControllerObserver {
     const queue = { name };
     const controller = { controller: name };

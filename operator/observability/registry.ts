@@ -5,46 +5,46 @@ import { registerCallbackMetric, toSamples } from "../../server/observability/ca
 
 type Labels = Readonly<Record<string, string>>;
 
-/** A value of one of a metric's series. */
+/** The value of one series of a metric. */
 export interface LabelledValue {
   readonly labels: Labels;
   readonly value: number;
 }
 
-/** A number that only grows. */
+/** A metric whose value only increases. */
 export interface CounterMetric {
   add(amount: number, labels?: Labels): void;
 }
 
-/** A number that is set. */
+/** A metric that can be set to any value. */
 export interface GaugeMetric {
   set(value: number, labels?: Labels): void;
 }
 
-/** A distribution, in the unit that its name ends with. */
+/** A distribution of values, in the unit that the metric's name ends with. */
 export interface HistogramMetric {
   observe(value: number, labels?: Labels): void;
 }
 
-/** The metrics of this process, to be read as Prometheus text. */
+/** The metrics of this process, which are exposed in the Prometheus text format. */
 export class Registry {
   readonly #registry = new PrometheusRegistry();
   readonly #registers = [this.#registry];
   readonly #scrapeListeners: (() => void)[] = [];
 
-  /** A counter. */
+  /** Registers a counter. */
   counter(name: string, help: string, labelNames: readonly string[] = []): CounterMetric {
     const counter = new Counter({ name, help, labelNames: [...labelNames], registers: this.#registers });
     return { add: (amount, labels = {}) => counter.inc(labels, amount) };
   }
 
-  /** A gauge. */
+  /** Registers a gauge. */
   gauge(name: string, help: string, labelNames: readonly string[] = []): GaugeMetric {
     const gauge = new Gauge({ name, help, labelNames: [...labelNames], registers: this.#registers });
     return { set: (value, labels = {}) => gauge.set(labels, value) };
   }
 
-  /** A gauge that is asked when it is scraped; series that it does not name any more are gone. */
+  /** Registers a gauge that calls `read` at each scrape. It exports only the series that `read` returns. */
   gaugeOf(name: string, help: string, read: () => readonly LabelledValue[], labelNames: readonly string[] = []): void {
     const collect = (): void => {
       gauge.reset();
@@ -53,7 +53,7 @@ export class Registry {
     const gauge: Gauge = new Gauge({ name, help, labelNames: [...labelNames], registers: this.#registers, collect });
   }
 
-  /** A histogram. */
+  /** Registers a histogram with these bucket bounds. */
   histogram(
     name: string,
     help: string,
@@ -65,7 +65,7 @@ export class Registry {
     return { observe: (value, labels = {}) => histogram.observe(labels, value) };
   }
 
-  /** The process's own: CPU, memory, event loop, garbage collection. */
+  /** Registers the process metrics: CPU, memory, event loop and garbage collection. */
   addProcessMetrics(): void {
     collectProcessMetrics(this.#registry);
     observeEventLoopDelay({
@@ -79,7 +79,7 @@ export class Registry {
     this.#scrapeListeners.push(listener);
   }
 
-  /** What a scrape gets. */
+  /** Returns the content type and body of the response to a scrape. */
   async text(): Promise<{ readonly contentType: string; readonly text: string }> {
     for (const listener of this.#scrapeListeners) listener();
     return { contentType: this.#registry.contentType, text: await this.#registry.metrics() };

@@ -17,17 +17,17 @@ export interface ChangeFlags {
   readonly output?: OutputFormat;
 }
 
-/** Creates `object`, or with `patch` brings an existing object to that state. */
+/** One write to the API server. It creates `object`, or, if `patch` is set, patches an existing object to match it. */
 export interface Write {
   readonly kind: ResourceKind;
   readonly object: DesiredKubeObject & { readonly metadata: { readonly name: string } };
   readonly patch?: object;
 }
 
-/** What a command writes, and how it learns the result. */
+/** The objects that a command writes, and the function that polls the result. */
 export interface Change {
   readonly writes: readonly Write[];
-  /** What the change discards. The user must confirm it. */
+  /** A description of the data that the change discards. The user must confirm it. */
   readonly loss?: string;
   readonly progress: () => Promise<Progress>;
 }
@@ -42,7 +42,7 @@ export function addChangeFlags(command: Command): Command {
     .addOption(outputOption());
 }
 
-/** Asks if necessary, writes the objects, and follows the change to its end. */
+/** Asks for confirmation if necessary, writes the objects, and waits for the change to finish. */
 export async function makeChange(session: Session, flags: ChangeFlags, change: Change): Promise<void> {
   const { writes, loss, progress } = change;
   if (loss !== undefined) session.note(loss);
@@ -60,7 +60,7 @@ export async function makeChange(session: Session, flags: ChangeFlags, change: C
     else request = { kind, stored: await session.client.create(kind, object) };
     report(`${kind.kind.toLowerCase()}/${name} ${patch ? "patched" : "created"}`);
   }
-  // The last object that was created is the request, so its deletion withdraws the change.
+  // The last object that was created represents the request, so deleting it cancels the change.
   const poll = async (): Promise<Progress> => {
     if (request) await reread(session, request.kind, request.stored);
     return progress();
@@ -71,7 +71,7 @@ export async function makeChange(session: Session, flags: ChangeFlags, change: C
   print(session, await Promise.all(pendingReads), flags.output);
 }
 
-/** A name for a new object: `base`, shortened if necessary, and the time. */
+/** Returns a name for a new object: `base`, shortened if necessary, followed by a timestamp. */
 export function timestampedName(base: string, maxLength: number): string {
   const time = new Date().toISOString().replaceAll(/\D/g, "").slice(0, 14);
   return `${base.slice(0, maxLength - time.length - 1)}-${time}`;

@@ -4,7 +4,10 @@ import type { Session } from "./session.ts";
 
 export const STORE_HELP = "the EtcdBackupStore (default: that of the cluster's schedule, or the only one)";
 
-/** The name of the store to use for a cluster: the `named` one, else that of its schedules, else the namespace's only one. */
+/**
+ * Returns the name of the store to use for a cluster. It prefers the `requested` store, then the store of the cluster's
+ * schedules, and then the only store in the namespace.
+ */
 export async function chooseStore(session: Session, cluster: string, requested: string | undefined): Promise<string> {
   const stores = (await session.list(backupStoreKind)).map(({ metadata }) => metadata.name);
   if (stores.length === 0)

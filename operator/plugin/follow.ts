@@ -13,7 +13,10 @@ const POLL_MS = 1000;
 /** An unchanged message is repeated this often, to show that the plugin still runs. */
 const REPEAT_MS = 30_000;
 
-/** The operator reports these only after it has finished with the members and their volumes, and they can last for ever. */
+/**
+ * The reasons that the operator reports only after it has finished its work on the members and their volumes. They can
+ * persist indefinitely.
+ */
 const LOW_PRIORITY_REASONS: readonly string[] = [
   "ExpandingVolumes",
   "ExpansionStalled",
@@ -72,14 +75,16 @@ export async function rereadCluster(session: Session, original: EtcdCluster): Pr
   return cluster;
 }
 
-/** Ends the wait for a change that is no longer requested. `cause` says what happened to the request. */
+/**
+ * Returns the failed progress for a change whose request was withdrawn. `cause` describes what happened to the request.
+ */
 export function canceledProgress({ metadata: { name } }: EtcdCluster, cause: string): Progress {
   return { state: "Failed", message: `${cause}: "kubectl kvorum status ${name}" shows the cluster's state` };
 }
 
 /**
- * The progress of a change to a cluster. `result` is set once the change has taken effect. It counts when the cluster is
- * Ready, or when all members are healthy and only another change is unfinished.
+ * Returns the progress of a change to a cluster. The caller sets `result` once the change has taken effect. The change
+ * is then done when the cluster is Ready, or when all members are healthy and only another change is unfinished.
  */
 export function clusterProgress(
   { metadata, status }: EtcdCluster,
@@ -101,7 +106,7 @@ export function clusterProgress(
     : { state: "Done", message: result };
 }
 
-/** Refuses a change that the operator would not begin. */
+/** Throws if the cluster is paused or hibernated, because the operator would not act on the change. */
 export function requireActive({ metadata: { name }, spec }: EtcdCluster, adviceSuffix = " first"): void {
   if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false${adviceSuffix}`);
   if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up${adviceSuffix}`);

@@ -5,7 +5,7 @@ import type { KubeObject } from "../kube/kube-object.ts";
 
 export type OutputFormat = "json" | "yaml";
 
-/** `-o`, which replaces a command's text with data. */
+/** Creates the `-o` option, which makes a command print JSON or YAML instead of text. */
 export function outputOption(): Option {
   return new Option("-o, --output <format>", "print the result as data").choices(["json", "yaml"]);
 }
@@ -16,14 +16,14 @@ export function serialize(value: unknown, format: OutputFormat): string {
   return stringify(value, { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 });
 }
 
-/** An object without the field ownership that kubectl also hides. */
+/** Returns an object without its `managedFields`, which kubectl also hides. */
 export function withoutManagedFields<T extends KubeObject>(object: T): T {
   return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
 }
 
 const width = (cell = ""): number => stripVTControlCharacters(cell).length;
 
-/** Aligns cells in columns, as kubectl does. Colours take no width. */
+/** Aligns cells in columns, as kubectl does. Color codes do not count toward a cell's width. */
 export function formatTable(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) =>
     rows.reduce((widest, row) => Math.max(widest, width(row[column])), 0),
@@ -32,14 +32,14 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
   return rows.map((row) => `${row.map(pad).join("   ").trimEnd()}\n`).join("");
 }
 
-/** A size such as `1.5 MiB`. */
+/** Formats a size, such as `1.5 MiB`. */
 export function formatBytes(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   return `${String(Number((bytes / 1024 ** power).toFixed(1)))} ${units[power] ?? ""}`;
 }
 
-/** A moment relative to now, such as `5m ago` or `in 12d`. */
+/** Formats a time relative to now, such as `5m ago` or `in 12d`. */
 export function relativeTime(time: string, nowMs: number): string {
   const seconds = Math.round((Date.parse(time) - nowMs) / 1000);
   const units = [
@@ -55,7 +55,10 @@ export function relativeTime(time: string, nowMs: number): string {
 const hexEscape = (text: string, encoding: BufferEncoding): string =>
   Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
 
-/** Clients choose the keys, so a control character must not reach the terminal. */
+/**
+ * Converts a key to text, and escapes unprintable characters. Clients choose the keys, so a control character must not
+ * reach the terminal.
+ */
 export function printable(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const text = buffer.toString();

@@ -75,7 +75,7 @@ const FLAG_ALIASES: ReadonlyMap<string, readonly string[]> = new Map([
   ["--wait", []],
 ]);
 
-/** Translates the spellings of kubectl's flags that commander does not know. Arguments after `--` stay as they are. */
+/** Translates the kubectl flag spellings that commander does not support. Arguments after `--` are unchanged. */
 function normalizeArguments(args: readonly string[]): readonly string[] {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
   const pluginArgs = args

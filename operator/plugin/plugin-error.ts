@@ -3,7 +3,7 @@ export class PluginError extends Error {
   override readonly name: string = "PluginError";
 }
 
-/** A program that the plugin ran has failed, and has printed why. The plugin exits with the same code. */
+/** The failure of a child process that has already printed its own error. The plugin exits with the same code. */
 export class ChildProcessError extends Error {
   readonly exitCode: number;
 

@@ -27,7 +27,7 @@ export function parsePoint(input: string, nowMs: number): PointInTime {
   return { time: new Date(ms).toISOString() };
 }
 
-/** A point in words. */
+/** Describes a point in time for a message. */
 export function describePoint({ time, revision }: PointInTime): string {
   return time ?? (revision === undefined ? "the end of the archive" : `revision ${String(revision)}`);
 }

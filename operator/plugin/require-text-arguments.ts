@@ -5,8 +5,8 @@ import { PluginError } from "./plugin-error.ts";
 const COMMAND_LINE = "/proc/self/cmdline";
 
 /**
- * Refuses an argument that is not UTF-8. Node has replaced its bytes with U+FFFD, so it would name another key. Only Linux
- * shows the original bytes, and can tell that case from a U+FFFD that the user typed.
+ * Rejects an argument that is not UTF-8. Node has replaced its invalid bytes with U+FFFD, so it would refer to a
+ * different key. Only Linux exposes the original bytes, which distinguish that case from a U+FFFD that the user typed.
  */
 export function requireTextArguments(args: readonly string[]): void {
   const index = args.findIndex((arg) => arg.includes("\uFFFD"));

@@ -14,8 +14,9 @@ const MAX_SNAPSHOT_BYTES_FOR_DEFAULTS = 4 * GIBIBYTE;
 type OmittedField = "service" | "deletionPolicy" | "finalBackup" | "bootstrap" | "recovery" | "paused";
 
 /**
- * The spec of a restored cluster: the settings of the original, if it still exists. Its Service type and its certificate
- * sources are left out, because they belong to one cluster only. So is its deletion policy.
+ * Returns the spec of a restored cluster, which copies the settings of the original if that still exists. The Service
+ * type and the certificate sources are omitted, because they belong to one cluster only. The deletion policy is omitted
+ * too.
  */
 export function restoreTemplate(
   original: EtcdCluster | undefined,
@@ -33,7 +34,7 @@ export function restoreTemplate(
     replicas: spec.replicas || status?.voters,
     version,
     image,
-    // Without autoGrow, the default quota would end at 8Gi.
+    // Without autoGrow, the default quota would be capped at 8Gi.
     storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volume } }), ...spec.storage, size: volume },
     server: { ...server, compatibility },
     maintenance,
@@ -53,7 +54,10 @@ function volumeSizeFor(backup: EtcdBackup | undefined): string | undefined {
   return `${String(Math.ceil((VOLUME_TO_SNAPSHOT_RATIO * sizeBytes) / GIBIBYTE))}Gi`;
 }
 
-/** The default quota ends at 8Gi, so a larger volume names its quota. */
+/**
+ * Returns the settings for a volume size. The default quota is capped at 8Gi, so a larger volume needs an explicit
+ * quota.
+ */
 function storageFor(size: string | undefined): object {
   if (size === undefined) return {};
   const quotaBackendBytes = Math.floor((quantityValue(size) ?? 0) / 2);

@@ -18,7 +18,7 @@ import { PluginError } from "./plugin-error.ts";
 
 const PLUGIN = "kubectl-kvorum";
 
-/** Results go to `stdout`. Progress, questions and errors go to `stderr`. */
+/** Results go to `stdout`. Progress, prompts and errors go to `stderr`. */
 export interface Streams {
   readonly stdin: NodeJS.ReadableStream;
   readonly stdout: NodeJS.WritableStream;
@@ -28,7 +28,7 @@ export interface Streams {
 export type OpenSession = () => Promise<Session>;
 export type MemberPod = NonNullable<(typeof podKind)["objects"]>;
 
-/** One run of the plugin: the API server, the namespace and the terminal. */
+/** The context of one run of the plugin: the API server, the namespace and the terminal. */
 export class Session {
   readonly connection: Connection;
   readonly client: KubeClient;
@@ -52,8 +52,8 @@ export class Session {
   }
 
   /**
-   * Connects through kubectl. The plugin reads the kubeconfig itself on Windows, where Node has no Unix sockets, and from a
-   * pipe, which can be read only once.
+   * Connects through kubectl. The plugin reads the kubeconfig itself on Windows, where Node has no Unix sockets. It
+   * also does so if the kubeconfig is a pipe, which can be read only once.
    */
   static async open(flags: ConnectionFlags, streams: Streams): Promise<Session> {
     const context = process.platform === "win32" || isPipe(flags.kubeconfig) ? undefined : await kubectlContext(flags);
@@ -63,7 +63,7 @@ export class Session {
     return new Session(connection, flags, streams);
   }
 
-  /** Whether another kubectl process may need the user for its login. */
+  /** Whether another kubectl process may need input from the user to log in. */
   get isLoginInteractive(): boolean {
     return this.connection instanceof KubectlProxy && this.connection.isLoginInteractive;
   }
@@ -77,7 +77,7 @@ export class Session {
     return (await this.client.list(kind, selection)).items;
   }
 
-  /** The EtcdCluster of that name. If there is none, the error lists those that exist. */
+  /** Returns the EtcdCluster with this name. If there is none, throws an error that lists the existing ones. */
   async cluster(name: string): Promise<EtcdCluster> {
     const cluster = await this.client.find(clusterKind, this.key(name));
     if (cluster) return cluster;

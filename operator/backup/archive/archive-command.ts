@@ -9,7 +9,7 @@ import { ArchiveStore } from "./archive-store.ts";
 import { Archiver } from "./archiver.ts";
 import type { Timeline } from "./segment-name.ts";
 
-/** What `kvorum-operator archive` is told. */
+/** The flags of `kvorum-operator archive`. */
 export interface ArchiveFlags extends StoreFlags, Timeline {
   readonly endpoint: string;
   readonly tlsFolder?: string;
@@ -18,7 +18,7 @@ export interface ArchiveFlags extends StoreFlags, Timeline {
   readonly port: number;
 }
 
-/** Runs an archiver until the signal. */
+/** Runs an archiver until `signal` aborts. */
 export async function runArchiver(
   flags: ArchiveFlags,
   log: (line: string) => void,
@@ -26,7 +26,7 @@ export async function runArchiver(
 ): Promise<void> {
   const { namespace, cluster, clusterUid, clusterId, tlsFolder: folder, periodMs, keepMs } = flags;
   const dependencies = createJobDependencies(log);
-  // The client reads the files again, so it follows renewals.
+  // The client rereads these files, so it picks up renewed certificates.
   const tls = folder && {
     caFile: join(folder, "ca.crt"),
     certFile: join(folder, "tls.crt"),
@@ -47,7 +47,10 @@ export async function runArchiver(
   }
 }
 
-/** The port asks for no login, so it reports only revisions and times. It reads the store for one request at a time. */
+/**
+ * Creates the archiver's HTTP server. The port has no authentication, so it reports only revisions and times. It reads
+ * the store for one request at a time.
+ */
 function createStateServer(archiver: Archiver): Server {
   let isBusy = false;
   return createServer((request, response) => {

@@ -5,10 +5,13 @@ import { lastGap, lastArchivedRevision, windowsOf, type Gap, type Window } from 
 /** The revision of the users and roles in a new cluster. */
 const FIRST_AUTH_REVISION = 1;
 
-/** The part of an archiver's report that follows from the store. */
+/** The part of an archiver's report that is derived from the store's contents. */
 export type ArchiveState = Pick<ArchiverState, "archive" | "backupCause" | "gapCause" | "isInterrupted">;
 
-/** What the status offers of a timeline, and whether it needs a backup. `authRevision` is the cluster's current one. */
+/**
+ * Returns the range of a timeline that can be restored, and whether the timeline needs a backup. `authRevision` is the
+ * cluster's current auth revision.
+ */
 export function archiveState(catalog: Catalog, authRevision: number | undefined): ArchiveState {
   const end = lastArchivedRevision(catalog);
   // A backup may be ahead of the last segment.
@@ -29,7 +32,10 @@ export function archiveState(catalog: Catalog, authRevision: number | undefined)
   };
 }
 
-/** The times keep their milliseconds, because a rounded one may lie outside the window. */
+/**
+ * Converts a window to its status fields. The times keep their milliseconds, because a rounded time may lie outside the
+ * window.
+ */
 function windowStatus({ last: revision, times, untimed }: Window): ArchiveStatus {
   if (!times) return { revision };
   const listed = untimed
@@ -55,7 +61,10 @@ function gapCause({ segments, unreadable }: Catalog, gap: Gap): string {
   return `the segment ${unreadableSegment.key} cannot be read: ${unreadable.get(unreadableSegment.key) ?? ""}`;
 }
 
-/** The operator limits the backups out of turn for each of these texts separately. */
+/**
+ * Returns the reason why the archive needs an unscheduled backup, if it needs one. The operator rate-limits these
+ * backups separately for each message.
+ */
 function extraBackupCause(
   catalog: Catalog,
   state: { readonly isInterrupted: boolean; readonly hasGap: boolean; readonly authRevision: number | undefined },

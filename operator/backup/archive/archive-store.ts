@@ -3,15 +3,15 @@ import type { JobDependencies } from "../job/job-dependencies.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 import type { SegmentStore } from "./segment-store.ts";
 
-/** An archiver runs for months, so it opens the store again this often to pick up rotated credentials. */
+/** How often the store is reopened. An archiver runs for months, and must pick up rotated credentials. */
 const REOPEN_INTERVAL_MS = 300_000;
 
-/** The store of an archiver, and what last went wrong with it. */
+/** Manages an archiver's connections to its store, and records the last error of each task. */
 export class ArchiveStore {
   readonly #open: () => Promise<ObjectStore>;
   readonly #keyFile: string | undefined;
   readonly #dependencies: JobDependencies;
-  /** Each task has its own connection, so that closing one interrupts no other. */
+  /** The connections by task. Each task has its own, so that closing one does not interrupt another task. */
   readonly #connections = new Map<string, { readonly store: ObjectStore; readonly openedMs: number }>();
   readonly #problems = new Map<string, JobError>();
 
@@ -25,7 +25,7 @@ export class ArchiveStore {
     return this.#problems.get("upload") ?? [...this.#problems.values()][0];
   }
 
-  /** Runs one step of a task. If it fails, the result is undefined and `problem` says why. */
+  /** Runs one step of a task. If the step fails, returns undefined and records the error in `problem`. */
   async attempt<T>(task: "upload" | "scan", work: (store: SegmentStore) => Promise<T>): Promise<T | undefined> {
     try {
       if (performance.now() - (this.#connections.get(task)?.openedMs ?? Infinity) > REOPEN_INTERVAL_MS)
@@ -44,7 +44,9 @@ export class ArchiveStore {
     }
   }
 
-  /** Runs a request of a user, whose failure is not the archiver's problem. */
+  /**
+   * Runs a user's request on its own connection. A failure is thrown to the caller, and is not recorded in `problem`.
+   */
   async runOnce<T>(work: (store: SegmentStore) => Promise<T>): Promise<T> {
     const store = await this.#open();
     return work({ store, keyFile: this.#keyFile, dependencies: this.#dependencies }).finally(() => store.close());

@@ -5,7 +5,7 @@ import { runJob } from "../job/run-job.ts";
 import { rebuildSnapshot } from "./rebuild-snapshot.ts";
 import type { Timeline } from "./segment-name.ts";
 
-/** What `kvorum-operator archive-verify` is told. */
+/** The flags of `kvorum-operator archive-verify`. */
 export interface ArchiveVerifyFlags extends StoreFlags, Timeline {
   readonly revision: number;
   readonly workFolder: string;

@@ -19,9 +19,12 @@ const RETRY_MS = 2000;
 const SCAN_INTERVAL_MS = 60_000;
 /** How often the archiver lists the backups while it waits for one. */
 const BACKUP_POLL_MS = 5000;
-/** Stores charge for each page of a listing, so a larger archive is listed less often. */
+/**
+ * The limit on segments listed per scan, on average. Stores charge for each page of a listing, so a larger archive is
+ * listed less often.
+ */
 const LISTED_SEGMENTS_PER_SCAN = 5000;
-/** How many of the last segments the archiver tries to continue from. */
+/** How many of the newest segments the archiver tries to resume from. */
 const RESUME_ATTEMPTS = 3;
 
 export interface ArchiverOptions {
@@ -30,12 +33,15 @@ export interface ArchiverOptions {
   readonly store: ArchiveStore;
   readonly periodMs: number;
   readonly keepMs: number;
-  /** How often the archiver checks the store. */
+  /** How often the archiver scans the store. */
   readonly scanIntervalMs?: number;
   readonly log: (line: string) => void;
 }
 
-/** Archives one timeline: continues where the store ends, checks and expires its files, and reports what can be restored. */
+/**
+ * Archives one timeline. It resumes after the last stored segment, verifies stored files, deletes expired ones, and
+ * reports the range that can be restored.
+ */
 export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #inventory: Inventory;
@@ -50,7 +56,7 @@ export class Archiver {
     this.#inventory = new Inventory(options.timeline, options.log);
   }
 
-  /** Runs until the signal, and then stores what it still holds. */
+  /** Runs until `signal` aborts, and then uploads the remaining segments. */
   async run(signal: AbortSignal): Promise<void> {
     const { timeline, feed, store, periodMs, log } = this.#options;
     const pause = (ms: number): Promise<void> => sleep(ms, undefined, { signal }).catch(() => undefined);
@@ -78,7 +84,7 @@ export class Archiver {
     return { ...state, archive: { ...state.archive, lagSeconds }, ...(problem && { problem }) };
   }
 
-  /** The revision that the cluster had at a time. Throws a JobError if the archive does not tell. */
+  /** Returns the revision that the cluster had at a time. Throws a JobError if the archive cannot determine it. */
   revisionAt(timeMs: number): Promise<number> {
     const { timeline, store } = this.#options;
     const isInCurrentTimeline = this.#inventory.catalog.segments.some(
@@ -105,7 +111,10 @@ export class Archiver {
     return archiveState(this.#inventory.catalog, this.#recorder?.authRevision);
   }
 
-  /** Writes after a gap are in the store, but they count as missing until a backup makes them restorable. */
+  /**
+   * Returns the time up to which writes can be restored. Writes after a gap are in the store, but they count as missing
+   * until a backup makes them restorable.
+   */
   #restorableUntilMs({ archive, isInterrupted }: ArchiveState): number {
     const { catalog } = this.#inventory;
     if (isInterrupted) return archive.time === undefined ? this.#startedMs : Date.parse(archive.time);
@@ -115,7 +124,10 @@ export class Archiver {
     return this.#syncedMs || this.#startedMs;
   }
 
-  /** The end of the archive, or else the cluster's current revision. Undefined if either cannot be read. */
+  /**
+   * Returns the point at which recording starts: the end of the archive, or the cluster's current revision if the
+   * archive is empty. Returns undefined if the store or the cluster cannot be read.
+   */
   async #findStart(): Promise<RecorderStart | undefined> {
     const { feed, store } = this.#options;
     const found = await store.attempt("scan", async (segmentStore) => ({
@@ -160,7 +172,7 @@ export class Archiver {
           if (!isDue) return;
           const earlierCatalogs = isListingDue ? await inventory.listSegments(segmentStore) : [];
           [scannedMs, listedMs] = [nowMs, isListingDue ? nowMs : listedMs];
-          // Before every scrub, because another archiver may already have deleted what has expired.
+          // Expire files before every scrub, because another archiver may already have deleted the expired ones.
           await inventory.deleteExpired(segmentStore, earlierCatalogs, keepMs, signal);
           await inventory.scrub(segmentStore);
         });

@@ -11,16 +11,16 @@ import {
   type Timeline,
 } from "./segment-name.ts";
 
-/** The cause for a file that the listing shows as archived. */
+/** The cause that is recorded for a file if the listing shows it in an archive tier. */
 export const IN_ARCHIVE_TIER = "it is in the store's archive tier";
 
-/** What a store holds of one timeline. */
+/** The segments and backups that a store holds for one timeline. */
 export interface Catalog {
   readonly timeline: Timeline;
-  /** By their first revision. */
+  /** The segments, sorted by their first revision. */
   readonly segments: readonly StoredSegment[];
   readonly untimed: readonly StoredUntimedSpan[];
-  /** The backups that a rebuild can start from, by revision. */
+  /** The backups that a rebuild can start from, sorted by revision. */
   readonly bases: readonly Manifest[];
   /** The keys of the segments and bases that cannot be read, each with the cause. */
   readonly unreadable: ReadonlyMap<string, string>;
@@ -38,7 +38,9 @@ export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster)
   return folders.map((folder) => buildCatalog(folder, backups));
 }
 
-/** Lists the folders of a cluster's timelines. It returns the objects in `known` for unchanged segments, which saves memory. */
+/**
+ * Lists the folders of a cluster's timelines. To save memory, it reuses the objects in `known` for unchanged segments.
+ */
 export async function listArchive(
   store: ObjectStore,
   cluster: ArchivedCluster,
@@ -61,14 +63,14 @@ export async function listArchive(
   return [...folders.values()].filter(({ segments }) => segments.length > 0);
 }
 
-/** The prefix of the backups of all clusters with this name, or of one cluster if `clusterUid` is given. */
+/** Returns the key prefix of the backups of all clusters with this name, or of one cluster if `clusterUid` is set. */
 export function backupPrefix({ namespace, cluster, clusterUid }: ArchivedCluster): string {
   return `${namespace}/${cluster}/${clusterUid === undefined ? "" : `${clusterUid}/`}`;
 }
 
 /**
- * Adds a timeline's backups to its folder. Only backups from a running member count: a volume may hold writes that were
- * never committed, and a rebuilt backup is new by its date and old by its data.
+ * Combines a timeline's archive folder with its backups. Only backups that were taken from a running member are
+ * included. A volume may hold writes that were never committed, and a rebuilt backup has a recent date but old data.
  */
 export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBackup[]): Catalog {
   const { clusterUid, clusterId } = folder.timeline;
@@ -93,7 +95,7 @@ export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBack
   };
 }
 
-/** A catalog without the files that cannot be read. */
+/** Returns the catalog without the files that cannot be read. */
 export function withoutUnreadableFiles(catalog: Catalog): Catalog {
   const { segments, bases, unreadable } = catalog;
   if (unreadable.size === 0) return catalog;

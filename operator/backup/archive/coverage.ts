@@ -2,26 +2,41 @@ import type { Manifest } from "../../types/backup/manifest.ts";
 import { withoutUnreadableFiles, type Catalog } from "./catalog.ts";
 import type { StoredSegment, TimeSpan } from "./segment-name.ts";
 
-/** A mark that is this much later than a backup's completion has at least the backup's revision, even if clocks differ. */
+/**
+ * The allowance for clock skew. A mark that is this much later than a backup's completion has at least the backup's
+ * revision.
+ */
 const CLOCK_MARGIN_MS = 2000;
 
-/** A stretch of a timeline in which every revision can be restored: from a backup to the last segment before a gap. */
+/**
+ * A range of a timeline in which every revision can be restored. It runs from a backup to the last segment before a
+ * gap.
+ */
 export interface Window {
   readonly first: number;
   readonly last: number;
-  /** The times that can be restored. Both ends are marks. Undefined until a segment has a mark from after the backup. */
+  /**
+   * The time range that can be restored. Both ends are times of marks. Undefined until a segment has a mark from after
+   * the backup.
+   */
   readonly times: TimeSpan | undefined;
-  /** The exceptions within `times`, oldest first. Their ends are marks too, and can be restored. */
+  /**
+   * The spans within `times` that cannot be restored by time, oldest first. Their ends are also times of marks, and can
+   * be restored.
+   */
   readonly untimed: readonly TimeSpan[];
 }
 
-/** Revisions that no readable segment has. */
+/** A range of revisions that no readable segment contains. */
 export interface Gap {
   readonly first: number;
   readonly last: number;
 }
 
-/** The windows of a timeline, oldest first. They decide both what the status offers and what a rebuild accepts. */
+/**
+ * Returns the windows of a timeline, oldest first. They determine both the range that the status reports and the
+ * targets that a rebuild accepts.
+ */
 export function windowsOf(catalog: Catalog): readonly Window[] {
   const { segments, bases, untimed } = withoutUnreadableFiles(catalog);
   const windows: Window[] = [];
@@ -35,8 +50,9 @@ export function windowsOf(catalog: Catalog): readonly Window[] {
 }
 
 /**
- * The newest backup from which the segments reach a revision. Undefined if no window has the revision. A change of users
- * raises no revision, so a backup from after `timeMs` is used only if the window has no other.
+ * Returns the newest backup from which the segments reach `revision`, or undefined if no window contains that revision.
+ * A change to users does not increase the revision, so a backup from after `timeMs` is used only if the window has no
+ * earlier one.
  */
 export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infinity): Manifest | undefined {
   const window = windowsOf(catalog).find(({ first, last }) => first <= revision && revision <= last);
@@ -47,7 +63,10 @@ export function findBaseBackup(catalog: Catalog, revision: number, timeMs = Infi
   return bases.findLast(({ startedAt }) => Date.parse(startedAt) <= timeMs) ?? bases[0];
 }
 
-/** The segments that lead on from a revision without a gap, up to `until`. Where two archivers overlap, it takes the first. */
+/**
+ * Returns the segments that follow `revision` without a gap, up to `until`. Where the segments of two archivers
+ * overlap, it uses the first.
+ */
 export function segmentChain(
   segments: readonly StoredSegment[],
   revision: number,
@@ -64,22 +83,22 @@ export function segmentChain(
   return chain;
 }
 
-/** The highest revision of all segments, readable or not. It is 0 without segments. */
+/** Returns the highest revision of all segments, including unreadable ones, or 0 if there are no segments. */
 export function lastArchivedRevision({ segments }: Pick<Catalog, "segments">): number {
   return segments.reduce((end, { last }) => Math.max(end, last), 0);
 }
 
-/** The time of the latest mark of all segments. It is 0 without one. */
+/** Returns the time of the latest mark of all segments, or 0 if there is no mark. */
 export function lastMarkMs({ segments }: Pick<Catalog, "segments">): number {
   return segments.reduce((end, { timeMs }) => Math.max(end, timeMs), 0);
 }
 
-/** The timeline whose segments end last. */
+/** Returns the catalog of the timeline with the latest mark. */
 export function latestCatalog(catalogs: readonly Catalog[]): Catalog | undefined {
   return catalogs.toSorted((a, b) => lastMarkMs(b) - lastMarkMs(a))[0];
 }
 
-/** The newest gap between the first and the last revision of a timeline's segments. */
+/** Returns the newest gap between the first and the last revision of a timeline's segments. */
 export function lastGap(catalog: Catalog): Gap | undefined {
   const [oldest] = catalog.segments;
   if (!oldest) return undefined;
@@ -102,7 +121,7 @@ function markedTimes(segments: readonly StoredSegment[], { first, last }: Gap, n
   return toMs === 0 ? undefined : { fromMs, toMs };
 }
 
-/** Cuts the spans to `times`, and joins those that overlap. */
+/** Clips the spans to `times`, and merges those that overlap. */
 function spansWithin(spans: readonly TimeSpan[], times: TimeSpan): readonly TimeSpan[] {
   const merged: TimeSpan[] = [];
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {

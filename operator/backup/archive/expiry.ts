@@ -1,7 +1,10 @@
 import type { Catalog } from "./catalog.ts";
 import type { StoredSegment } from "./segment-name.ts";
 
-/** The keys of the files that retention deletes, oldest first. An untimed span expires with the segments around it. */
+/**
+ * Returns the keys of the files that retention deletes, oldest first. An untimed span expires with the segments around
+ * it.
+ */
 export function expiredKeys(catalog: Catalog, keepMs: number, nowMs: number): ReadonlySet<string> {
   const keys = new Set(expiredSegments(catalog, keepMs, nowMs).map(({ key }) => key));
   const oldestRetainedMs = catalog.segments
@@ -12,8 +15,8 @@ export function expiredKeys(catalog: Catalog, keepMs: number, nowMs: number): Re
 }
 
 /**
- * The segments that the newest backup older than `keepMs` has made unnecessary, or else the oldest backup. Without a
- * backup, or once a timeline has ended long ago, their own age decides.
+ * Returns the segments that are superseded by the newest backup older than `keepMs`, or by the oldest backup if none is
+ * that old. If there is no backup, or the timeline ended more than `keepMs` ago, segments expire by their own age.
  */
 function expiredSegments(
   { segments, bases, skipped }: Catalog,
@@ -30,7 +33,7 @@ function expiredSegments(
     return segments.filter(
       ({ last, timeMs }) => last <= cutoffBackup.revision && timeMs < Date.parse(cutoffBackup.startedAt),
     );
-  // A segment without a mark has the time 0, so its position decides.
+  // A segment without a mark has the time 0, so it expires by its position in the list.
   const lastOldIndex = segments.findLastIndex(({ timeMs }) => timeMs > 0 && isOld(timeMs));
   return segments.slice(0, lastOldIndex + 1).filter(({ timeMs }) => isOld(timeMs));
 }

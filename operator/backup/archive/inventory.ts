@@ -8,21 +8,29 @@ import type { StoredSegment, StoredUntimedSpan, Timeline } from "./segment-name.
 import { readSegment, type SegmentStore } from "./segment-store.ts";
 import { UnreadableFilesError } from "./unreadable-files.ts";
 
-/** What one round of the scrub reads. A larger segment uses up the next rounds too. */
+/** The most that one scrub round reads. A larger segment also uses up the budget of the following rounds. */
 const SCRUB_BUDGET = { segments: 60, bytes: 2 * 2 ** 20 } as const;
 
-/** What an archiver knows of its timeline in the store: its uploads, the last listing, and what it has read back. */
+/**
+ * Tracks the stored files of an archiver's timeline, based on its uploads, the last listing and the segments that it
+ * has read back.
+ */
 export class Inventory {
   readonly #timeline: Timeline;
   readonly #log: (line: string) => void;
-  /** It keeps a segment that has vanished until it expires, so that the loss shows as a gap. */
+  /**
+   * The segments by key. A segment that has disappeared from the store stays here until it expires, so that the loss
+   * shows as a gap.
+   */
   readonly #segments = new Map<string, StoredSegment>();
   readonly #untimed = new Map<string, StoredUntimedSpan>();
   #backups: readonly ListedBackup[] = [];
   #recipients: readonly string[] = [];
-  /** The causes that the last listing shows, by key. */
+  /** The files that the last listing showed to be unavailable, by key, each with the cause. */
   #unavailable: ReadonlyMap<string, string> = new Map();
-  /** The causes that last until the scrub reads the segment. */
+  /**
+   * The corrupt segments by key, each with the cause. An entry stays until the scrub reads the segment successfully.
+   */
   readonly #damaged = new Map<string, string>();
   #scrubQueue: StoredSegment[] = [];
   #scrubBytes = 0;
@@ -34,12 +42,12 @@ export class Inventory {
     this.#log = log;
   }
 
-  /** The same object until something changes. */
+  /** The timeline's catalog. The same object is returned until the inventory changes. */
   get catalog(): Catalog {
     return (this.#catalog ??= this.#currentCatalog());
   }
 
-  /** Notes an upload. */
+  /** Records an uploaded file. */
   add(file: StoredSegment | StoredUntimedSpan): void {
     if ("size" in file) this.#segments.set(file.key, file);
     else this.#untimed.set(file.key, file);
@@ -55,11 +63,11 @@ export class Inventory {
   }
 
   /**
-   * Compares the store with what it should hold, and returns the catalogs of this EtcdCluster's earlier timelines. Another
-   * cluster of the same name may still be running elsewhere, so it is left out.
+   * Lists the segments and compares them with the inventory. Returns the catalogs of this EtcdCluster's earlier
+   * timelines. Another cluster of the same name may still be running elsewhere, so it is left out.
    */
   async listSegments({ store }: SegmentStore): Promise<readonly Catalog[]> {
-    // A listing may lack what is uploaded while it runs.
+    // Take the expected keys first, because a listing may miss files that are uploaded while it runs.
     const missing = new Set(this.#segments.keys());
     const folders = await listArchive(store, this.#timeline, this.#segments);
     const currentFolder = folders.find(({ timeline }) => timeline.clusterId === this.#timeline.clusterId);
@@ -77,7 +85,10 @@ export class Inventory {
     return folders.filter((folder) => folder !== currentFolder).map((folder) => buildCatalog(folder, this.#backups));
   }
 
-  /** Deletes what retention does not keep, in this timeline and in the `earlier` ones. The next listing finds what is left. */
+  /**
+   * Deletes the expired files of this timeline and of `earlierCatalogs`. The next listing finds any file that was not
+   * deleted.
+   */
   async deleteExpired(
     { store }: SegmentStore,
     earlierCatalogs: readonly Catalog[],
@@ -87,7 +98,7 @@ export class Inventory {
     const keys = new Set(
       [...earlierCatalogs, this.catalog].flatMap((catalog) => [...expiredKeys(catalog, keepMs, Date.now())]),
     );
-    // The newest one says where to continue.
+    // Keep the newest segment, because the archiver resumes from it.
     keys.delete(this.catalog.segments.at(-1)?.key ?? "");
     if (keys.size === 0) return;
     this.#scrubQueue = this.#scrubQueue.filter(({ key }) => !keys.has(key));
@@ -98,14 +109,16 @@ export class Inventory {
       this.#log(`deleted ${String(keys.size)} expired files`);
       this.#deletionFailure = undefined;
     } catch (error) {
-      // A store with a retention lock refuses deletions, and the archive works all the same.
+      // A store with a retention lock refuses deletions, but the archive still works.
       const { code, message } = toJobError(error);
       if (code !== this.#deletionFailure) this.#log(`cannot delete the expired files: ${message}`);
       this.#deletionFailure = code;
     }
   }
 
-  /** Reads the next segments back, from the newest to the oldest and then from the newest again. */
+  /**
+   * Reads back and verifies the next batch of segments. It works from the newest to the oldest, and then starts over.
+   */
   async scrub(segmentStore: SegmentStore): Promise<void> {
     if (this.#scrubQueue.length === 0) this.#scrubQueue = [...this.catalog.segments];
     this.#scrubBytes = Math.min(0, this.#scrubBytes) + SCRUB_BUDGET.bytes;
@@ -119,7 +132,7 @@ export class Inventory {
     }
   }
 
-  /** Reads a segment back, and notes whether that worked. */
+  /** Reads a segment back, and records whether it is readable. */
   async verify(segmentStore: SegmentStore, segment: StoredSegment): Promise<SegmentHeader | undefined> {
     const { key } = segment;
     try {

@@ -2,11 +2,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
 
 const MAX_CONCURRENT_REQUESTS = 16;
-/** A segment waits this long for the last answers. A lease without one gets a default time when it is restored. */
+/**
+ * How long a segment waits for outstanding responses. A lease whose TTL is unknown gets a default TTL when it is
+ * restored.
+ */
 const FINISH_TIMEOUT_MS = 5000;
 const RETRY_MS = 200;
 
-/** The granted times of the leases of one segment. It asks as soon as a write names a lease, because the lease may expire soon. */
+/**
+ * Collects the granted TTLs of the leases in one segment. It requests a TTL as soon as a write refers to the lease,
+ * because the lease may expire soon.
+ */
 export class LeaseTtls {
   readonly #feed: Pick<ChangeFeed, "leaseSeconds">;
   readonly #seconds = new Map<bigint, number>();
@@ -27,7 +33,7 @@ export class LeaseTtls {
     this.#workers.add(worker);
   }
 
-  /** The times that are known, by ID. */
+  /** Waits briefly for outstanding requests, and returns the known TTLs in seconds, by lease ID. */
   async finish(): Promise<Record<string, number>> {
     await Promise.race([Promise.all(this.#workers), sleep(FINISH_TIMEOUT_MS, undefined, { ref: false })]);
     this.#isFinished = true;

@@ -12,7 +12,7 @@ import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import { JobError } from "../job/job-error.ts";
 import type { NewerRows } from "./newer-rows.ts";
 
-/** The time of a lease that had expired before the archiver could ask for it. */
+/** The TTL for a lease that expired before the archiver could look it up. */
 const UNKNOWN_LEASE_SECONDS = 60;
 
 /** A base backup and the rows that follow it. `changed` has the newest row of each key that the segments change. */
@@ -24,7 +24,10 @@ export interface MergeInputs {
   readonly target: number;
 }
 
-/** The database that the cluster would have if it had stopped at the target and been compacted there, in pieces. */
+/**
+ * Yields, in chunks, the database that the cluster would have if it had stopped at the target revision and been
+ * compacted there.
+ */
 export async function* mergedDatabase(inputs: MergeInputs): AsyncGenerator<Uint8Array> {
   const revision = await recordBaseHistory(inputs);
   // A wrong revision in the manifest would skip writes, or repeat them.
@@ -39,8 +42,8 @@ export async function* mergedDatabase(inputs: MergeInputs): AsyncGenerator<Uint8
 }
 
 /**
- * Up to its last compaction, the base has one row for each key. Only the keys with later rows have to be remembered.
- * Returns the base's revision.
+ * Records in `changed` the newest row of each key that the base changed after its last compaction. Up to that
+ * compaction, the base has one row for each key, so other keys need no entry. Returns the base's revision.
  */
 async function recordBaseHistory({ base, baseRevision, changed }: MergeInputs): Promise<number> {
   const compacted = await readValue(base, "meta", META.finishedCompactRevision);
@@ -76,7 +79,10 @@ async function* mergedRowBatches(
   }
 }
 
-/** Whether a row of the base is its key's newest. If so, its lease is added to `leases`. */
+/**
+ * Checks whether a row of the base belongs in the result: it is the newest row of its key, or a deletion at the target
+ * revision. Adds the lease of such a row to `leases`.
+ */
 function keepBaseRow({ changed, target }: MergeInputs, [name, record]: BboltRow, leases: Set<bigint>): boolean {
   const { main, sub, isTombstone } = parseRevisionKey(name);
   if (isTombstone) return main === target;
@@ -87,7 +93,10 @@ function keepBaseRow({ changed, target }: MergeInputs, [name, record]: BboltRow,
   return true;
 }
 
-/** A key whose lease has no row would never expire. A lease without keys is left out, because it may have been revoked. */
+/**
+ * Returns a row for each lease that still has keys, because a key whose lease has no row would never expire. A lease
+ * without keys is left out, because it may have been revoked.
+ */
 async function leaseRows({ base, newer }: MergeInputs, baseLeases: ReadonlySet<bigint>): Promise<readonly BboltRow[]> {
   const seconds = new Map([...[...baseLeases].map((id) => [id, 0] as const), ...newer.leases]);
   for await (const rows of base.rows("lease"))

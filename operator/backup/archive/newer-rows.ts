@@ -12,21 +12,22 @@ import { readSegment, type SegmentStore } from "./segment-store.ts";
 import { UnreadableFilesError } from "./unreadable-files.ts";
 
 const SEGMENTS_IN_FLIGHT = 3;
-/** A kept row on disk: the lengths of its key and its record, and then both. */
+/** The size of a row's header on disk. The header holds the lengths of the key and the record, which follow it. */
 const ROW_HEADER_BYTES = 5;
 
 /**
- * The rows after a base backup that are still current at a target revision. The segments are read newest first, so the first
- * row of a key is the one that stays. Only those rows go to disk, and memory holds one fingerprint for each changed key.
+ * Collects the rows after a base backup that are still current at a target revision. The segments are read newest
+ * first, so the first row found for a key is the one to keep. Only those rows are written to disk, and memory holds one
+ * fingerprint for each changed key.
  */
 export class NewerRows {
-  /** The granted seconds of the leases that the kept rows name. */
+  /** The granted TTLs, in seconds, of the leases that the retained rows refer to. */
   readonly leases = new Map<bigint, number>();
   /** The revision of the users and roles at the target. */
   authRevision: number | undefined;
   readonly #file: DiskFile;
   readonly #changed: ChangedKeys;
-  /** Where each segment's rows are in the file, newest first. */
+  /** The location of each segment's rows in the file, newest first. */
   readonly #chunks: { readonly position: number; readonly length: number }[] = [];
   #position = 0;
 
@@ -35,7 +36,9 @@ export class NewerRows {
     this.#changed = changed;
   }
 
-  /** Reads the segments from `baseRevision` to the target. If any is damaged, the error has all that are. */
+  /**
+   * Reads the segments from `baseRevision` to the target. If any are corrupt, throws one error that lists all of them.
+   */
   async read(segmentStore: SegmentStore, { catalog, revision }: Point, baseRevision: number): Promise<void> {
     const chain = segmentChain(withoutUnreadableFiles(catalog).segments, baseRevision, revision);
     const fetch = (segment: StoredSegment): Promise<Segment | Error> =>
@@ -55,7 +58,7 @@ export class NewerRows {
     if (damaged.size > 0) throw new UnreadableFilesError("Damaged", damaged);
   }
 
-  /** The kept rows in the order of their revisions. */
+  /** Yields the retained rows in revision order. */
   async *slices(): AsyncGenerator<readonly SnapshotRow[]> {
     for (const { position, length } of this.#chunks.toReversed()) {
       const read = await this.#file.read(position, length);
@@ -91,7 +94,7 @@ export class NewerRows {
       lengths.writeUInt32BE(record.length, lengths.writeUInt8(name.length));
       buffers.push(record, name, lengths);
     }
-    // The archiver may have missed a lease's time for one segment, and learned it for an earlier one.
+    // The archiver may have missed a lease's TTL for one segment, but recorded it in an earlier one.
     for (const [id, seconds] of Object.entries(header.leases))
       if (this.leases.get(BigInt(id)) === 0) this.leases.set(BigInt(id), seconds);
     const chunk = Buffer.concat(buffers.toReversed());

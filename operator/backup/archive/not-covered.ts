@@ -3,14 +3,17 @@ import type { Catalog } from "./catalog.ts";
 import { findBaseBackup, latestCatalog, windowsOf } from "./coverage.ts";
 import type { Mark } from "./segment-format.ts";
 
-/** The refusal of a revision. It names the nearest revisions that can be restored. */
+/** Returns the error for a revision that cannot be restored. It names the nearest revisions that can be. */
 export function revisionNotCovered(catalogs: readonly Catalog[], revision: number): JobError {
   const boundaries = catalogs.flatMap(windowsOf).flatMap(({ first, last }) => [first, last]);
   const reason = `no backup and unbroken archive lead to ${revisionText(revision)}`;
   return notCoveredError(catalogs, reason, nearestValues(boundaries, revision).map(revisionText));
 }
 
-/** The refusal of a time. It names the nearest times that can be restored. `marks` are those that are known near it. */
+/**
+ * Returns the error for a time that cannot be restored. It names the nearest times that can be. `marks` are the known
+ * marks near that time.
+ */
 export function timeNotCovered(
   catalogs: readonly Catalog[],
   reason: string,
@@ -25,13 +28,13 @@ export function timeNotCovered(
     findBaseBackup(catalog, revision) ? [ms] : [],
   );
   const times = nearestValues([...boundaries, ...restorableMarkTimes], timeMs);
-  // The last writes of a window may have no mark yet, and only their revision restores them.
+  // The last writes of a window may have no mark yet, and can then be restored only by revision.
   const latest = times.some((ms) => ms > timeMs) ? undefined : latestCatalog(catalogs);
   const last = (latest ? windowsOf(latest).slice(-1) : []).map((window) => revisionText(window.last));
   return notCoveredError(catalogs, reason, [...times.map((ms) => new Date(ms).toISOString()), ...last]);
 }
 
-/** The nearest value on each side. */
+/** Returns the nearest of `values` on each side of `value`. */
 function nearestValues(values: readonly number[], value: number): readonly number[] {
   const sorted = values.toSorted((a, b) => a - b);
   return [sorted.findLast((candidate) => candidate < value), sorted.find((candidate) => candidate > value)].filter(
@@ -51,7 +54,10 @@ function notCoveredError(catalogs: readonly Catalog[], reason: string, points: r
   return new JobError("TargetNotCovered", `${reason}; ${nearest}${describeUnreadableFiles(catalogs)}`);
 }
 
-/** A sentence about the files that were left out, with a leading period. It is empty if there are none. */
+/**
+ * Returns a sentence about the files that cannot be read, with a leading period. Returns an empty string if there are
+ * none.
+ */
 export function describeUnreadableFiles(catalogs: readonly Catalog[]): string {
   const causes = new Set(catalogs.flatMap(({ skipped }) => skipped));
   const files = catalogs.flatMap(({ unreadable }) => [...unreadable]);

@@ -3,10 +3,13 @@ import type { KeyChange } from "../../etcd/change-feed.ts";
 import { encodeRows, isUntimed, type Mark, type SegmentRow } from "./segment-format.ts";
 import type { TimeSpan } from "./segment-name.ts";
 
-/** More than a day of marks. Beyond it, the times of further writes are not noted. */
+/**
+ * The limit on marks in one segment, which is enough for more than a day. Beyond it, the times of further writes are
+ * not recorded.
+ */
 const MAX_MARKS = 100_000;
 
-/** The content of a segment that takes no more rows. */
+/** The content of a segment that accepts no more rows. */
 export interface SealedSegment {
   readonly first: number;
   readonly last: number;
@@ -14,19 +17,19 @@ export interface SealedSegment {
   readonly marks: readonly Mark[];
 }
 
-/** Gathers the rows and marks of the next segment. It holds only whole revisions, without a hole. */
+/** Collects the rows and marks of the next segment. It holds only complete, consecutive revisions. */
 export class OpenSegment {
-  /** The last revision that is here or in an earlier segment. */
+  /** The last revision in this segment or an earlier one. */
   last: number;
   bytes = 0;
   #first: number;
   #rows: Uint8Array[] = [];
   #marks: Mark[];
-  /** The pieces of a response that has not arrived in full. */
+  /** The encoded rows of a watch response that has arrived only in part. */
   #partial: Uint8Array[] = [];
   #position: { readonly main: number; readonly sub: number };
 
-  /** `marks` are those that the previous segment passes on. */
+  /** `marks` are the marks that are carried over from the previous segment. */
   constructor(revision: number, marks: readonly Mark[] = []) {
     this.#marks = [...marks];
     this.last = revision;
@@ -48,7 +51,10 @@ export class OpenSegment {
     return this.#marks.findLast(([, revision]) => revision <= this.last)?.[0];
   }
 
-  /** Returns false, and adds nothing, if a revision is missing before or among the changes. */
+  /**
+   * Adds the changes of a watch response. Returns false, and adds nothing, if a revision is missing before or among
+   * them.
+   */
   add(changes: readonly KeyChange[], isComplete: boolean): boolean {
     const rows: SegmentRow[] = [];
     let { main, sub } = this.#position;
@@ -74,29 +80,31 @@ export class OpenSegment {
     return true;
   }
 
-  /** Forgets an incomplete response, because the next watch delivers it again. */
+  /** Discards an incomplete response, because the next watch delivers it again. */
   dropPartial(): void {
     this.#partial = [];
     this.#position = { main: this.last, sub: 0 };
   }
 
-  /** Adds a mark, and returns the time since the previous one if that is untimed. */
+  /** Adds a mark. Returns the span since the previous mark if that span is untimed. */
   mark(mark: Mark): TimeSpan | undefined {
     const previous = this.#marks.at(-1);
-    // Of several marks with one revision, the first and the last say all.
+    // In a run of marks with the same revision, only the first and the last are needed.
     if (this.#marks.at(-2)?.[1] === mark[1]) this.#marks.pop();
     if (this.#marks.length >= MAX_MARKS) return undefined;
     this.#marks.push(mark);
     return previous && isUntimed(previous, mark) ? { fromMs: previous[0], toMs: mark[0] } : undefined;
   }
 
-  /** Ends this segment and begins the next. Marks of revisions that have not arrived stay for later. */
+  /**
+   * Seals this segment and starts the next. Marks of revisions that have not arrived yet are kept for a later segment.
+   */
   seal(): SealedSegment {
     const { last } = this;
     const marks = this.#marks.filter(([, revision]) => revision <= last);
     const sealed = { first: this.#first, last, rows: this.#rows, marks };
-    // Each segment begins with the last mark of the one before, so none is without a time. A segment without rows passes all
-    // its marks on, because its loss leaves no gap that a listing would show.
+    // Each segment begins with the last mark of the previous one, so that every segment has a time. A segment without
+    // rows carries all of its marks over, because a listing would show no gap if that segment were lost.
     if (this.hasRows) this.#marks = this.#marks.slice(Math.max(0, marks.length - 1));
     [this.#first, this.#rows, this.bytes] = [last + 1, [], 0];
     return sealed;

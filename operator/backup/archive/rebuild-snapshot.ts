@@ -18,7 +18,7 @@ import type { ArchivedCluster } from "./segment-name.ts";
 import type { SegmentStore } from "./segment-store.ts";
 import { retryWithoutUnreadable, withUnreadableFileErrors } from "./unreadable-files.ts";
 
-/** Builds the snapshot of a moment from the newest backup before it and the archive's segments. */
+/** Builds the snapshot for a point in time from the newest backup before it and the archive's segments. */
 export async function rebuildSnapshot(
   segmentStore: SegmentStore,
   cluster: ArchivedCluster,

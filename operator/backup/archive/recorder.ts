@@ -9,10 +9,10 @@ import type { Uploader } from "./uploader.ts";
 const SEGMENT_BYTES = 8 * 2 ** 20;
 const MARK_INTERVAL_MS = 1000;
 const AUTH_POLL_INTERVAL_MS = 60_000;
-/** An idle cluster gets a segment with marks alone this often. */
+/** How often an idle cluster gets a segment that holds only marks. */
 const IDLE_PERIOD_MS = 300_000;
 const RETRY_MS = 500;
-/** A failure is over when a read succeeds this much later, and nothing has failed meanwhile. */
+/** A failure counts as resolved once a read succeeds this much later, with no further failure in between. */
 const FAILURE_CLEAR_MS = 3000;
 
 export interface RecorderOptions {
@@ -23,23 +23,23 @@ export interface RecorderOptions {
   readonly log: (line: string) => void;
 }
 
-/** Where the archive ends: its last revision, and the marks that its last segment passes on. */
+/** The end of the archive: its last revision, and the marks that are carried over from its last segment. */
 export interface RecorderStart {
   readonly revision: number;
   readonly marks: readonly Mark[];
 }
 
-/** Watches a cluster, and cuts its changes into segments. It only reads, so nothing here can hold the cluster up. */
+/** Watches a cluster, and splits its changes into segments. It only reads, so it cannot block the cluster. */
 export class Recorder {
-  /** The latest read of the cluster's revision. */
+  /** The result of the latest read of the cluster's revision. */
   latestMark: Mark | undefined;
-  /** The latest read of the revision of the users and roles. */
+  /** The revision of the users and roles, as last read. */
   authRevision: number | undefined;
   readonly #options: RecorderOptions;
   readonly #openSegment: OpenSegment;
   #leases: LeaseTtls;
   #failure: { readonly message: string; readonly atMs: number } | undefined;
-  /** The first segment is stored at once, so that the archive has a beginning. */
+  /** Starts as true, so that the first segment is stored immediately and the archive has a beginning. */
   #shouldSealAtNextMark = true;
   #sealedMs = performance.now();
   /** The time of the last segment's latest mark. */
@@ -54,18 +54,20 @@ export class Recorder {
     this.#leases = new LeaseTtls(options.feed);
   }
 
-  /** Why the cluster cannot be read. A watch that keeps failing counts even while other reads succeed. */
+  /**
+   * The reason why the cluster cannot be read. A watch that keeps failing is reported even while other reads succeed.
+   */
   get problem(): string | undefined {
     const hasRecovered = this.#failure && (this.latestMark?.[0] ?? 0) - this.#failure.atMs >= FAILURE_CLEAR_MS;
     return hasRecovered ? undefined : this.#failure?.message;
   }
 
-  /** Ends the open segment at the next mark, whatever the period. */
+  /** Seals the open segment at the next mark, without waiting for the period to end. */
   storeNextMark(): void {
     this.#shouldSealAtNextMark = true;
   }
 
-  /** Runs until the signal, and then hands over what is left. */
+  /** Runs until `signal` aborts, and then passes the remaining changes to the uploader. */
   async run(signal: AbortSignal): Promise<void> {
     const { periodMs } = this.#options;
     await Promise.all([
@@ -90,7 +92,10 @@ export class Recorder {
     }
   }
 
-  /** While too much waits for the store, there is no watch. The next one continues from the cluster's history. */
+  /**
+   * Watches the cluster and adds its changes to the open segment. The watch stops while the upload queue is full. The
+   * next watch resumes from the cluster's history.
+   */
   async #watch(signal: AbortSignal): Promise<void> {
     const { feed, uploader } = this.#options;
     if (uploader.isFull) return;
@@ -104,7 +109,7 @@ export class Recorder {
       }
     } finally {
       this.#openSegment.dropPartial();
-      // The members may have stopped for good, so their last writes do not wait for the period.
+      // The members may have stopped permanently, so store their last writes without waiting for the period to end.
       if (this.#openSegment.hasRows) this.#seal();
     }
   }
@@ -120,12 +125,15 @@ export class Recorder {
     this.#seal();
   }
 
-  /** The time is taken after the response, so a mark includes no write that was made after its time. */
+  /**
+   * Reads the cluster's revision and adds a mark. The time is taken after the response, so a mark includes no write
+   * that was made after its time.
+   */
   async #mark(): Promise<void> {
     const { feed, uploader } = this.#options;
     const requestedMs = performance.now();
     const revision = await feed.revision();
-    // A late response may lack the writes of the whole wait.
+    // Discard a late response, because it may lack all writes that were made during the wait.
     if (performance.now() - requestedMs > MAX_MARK_DISTANCE_MS) return;
     this.latestMark = [Date.now(), revision];
     const untimed = this.#openSegment.mark(this.latestMark);
@@ -137,7 +145,10 @@ export class Recorder {
     this.authRevision = await this.#options.feed.authRevision();
   }
 
-  /** A last segment after the writes have ended has the mark that gives them a time. */
+  /**
+   * Seals the open segment if it has rows, or if a segment with only marks is due. After writes stop, one more segment
+   * stores the mark that gives them a time.
+   */
   #sealIfDue(): void {
     const isIdleDue =
       this.#shouldSealAtNextMark || !this.#isLastRevisionMarked || performance.now() - this.#sealedMs >= IDLE_PERIOD_MS;

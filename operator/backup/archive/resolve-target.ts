@@ -9,20 +9,26 @@ import { isUntimed, type Mark } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { readSegment, type SegmentStore } from "./segment-store.ts";
 
-/** One segment has the marks on both sides of a time, unless archivers overlapped and one of their segments is lost. */
+/**
+ * How many segments after a time are searched for marks. One segment normally has the marks on both sides of the time.
+ * More are needed only if archivers overlapped and one of their segments is lost.
+ */
 const MAX_LATER_SEGMENTS = 3;
 
 /** A revision of one timeline. */
 export interface Point {
   readonly catalog: Catalog;
   readonly revision: number;
-  /** For a target that is a time: when the archiver read this revision. */
+  /** The time at which the archiver read this revision. Set only if the target is a time. */
   readonly markedMs?: number;
-  /** For a target that is a time: the revision of the users and roles in the segment with that mark. */
+  /** The revision of the users and roles in the segment with that mark. Set only if the target is a time. */
   readonly authRevision?: number;
 }
 
-/** Finds the revision that a target means, and the backup to start from. It never rounds: it refuses, and names the nearest points. */
+/**
+ * Resolves a target to a revision and the backup to start from. It never rounds. If the target cannot be restored, it
+ * throws an error that names the nearest points that can.
+ */
 export async function resolveTarget(
   segmentStore: SegmentStore,
   catalogs: readonly Catalog[],
@@ -45,7 +51,7 @@ export async function resolveTarget(
   );
 }
 
-/** The revision that the cluster had at a time: that of the last mark up to it. */
+/** Returns the revision that the cluster had at a time, which is that of the last mark at or before it. */
 export async function pointAtTime(
   segmentStore: SegmentStore,
   catalogs: readonly Catalog[],
@@ -77,12 +83,15 @@ export async function pointAtTime(
   throw timeNotCovered(catalogs, reason, timeMs, nearbyMarks);
 }
 
-/** A lost segment takes its marks with it, so two marks are neighbors only if the revisions between them are there. */
+/**
+ * Checks that no revision between two marks is missing. The marks of a lost segment are lost too, so two marks are
+ * adjacent only if all revisions between them are present.
+ */
 function areAdjacent(segments: readonly StoredSegment[], [, fromRevision]: Mark, [, toRevision]: Mark): boolean {
   return (segmentChain(segments, fromRevision, toRevision).at(-1)?.last ?? fromRevision) >= toRevision;
 }
 
-/** The timeline that has the first segment after a time. */
+/** Returns the catalog of the timeline that has the first segment after a time. */
 function catalogAt(catalogs: readonly Catalog[], timeMs: number): Catalog | undefined {
   const later = catalogs.filter((catalog) => lastMarkMs(catalog) >= timeMs);
   const running = later.filter(({ segments }) =>
@@ -98,7 +107,10 @@ function newestRevision(catalog: Catalog): number {
   return Math.max(lastArchivedRevision(catalog), catalog.bases.at(-1)?.revision ?? 0);
 }
 
-/** A lost cluster may have been created again, empty, and two Kubernetes clusters may share a store. */
+/**
+ * Throws if the catalogs belong to more than one EtcdCluster. That can happen because a lost cluster may have been
+ * re-created empty, and two Kubernetes clusters may share a store.
+ */
 function requireOneCluster(catalogs: readonly Catalog[], situation: string, advice: string): void {
   if (new Set(catalogs.map(({ timeline }) => timeline.clusterUid)).size <= 1) return;
   const descriptions = catalogs.map(
@@ -117,8 +129,8 @@ function newestPoint(catalogs: readonly Catalog[]): Point {
 }
 
 /**
- * A timeline counts even if it has a gap at the revision, because the gap would otherwise select another cluster's data.
- * An ended timeline without any backup does not count.
+ * Finds the timeline that contains a revision. A timeline matches even if it has a gap at the revision, because the gap
+ * would otherwise select another cluster's data. A timeline that has ended and has no backup is ignored.
  */
 function pointAtRevision(catalogs: readonly Catalog[], revision: number): Point {
   const latest = latestCatalog(catalogs);

@@ -13,24 +13,30 @@ const BODY_OFFSET = DIGEST_OFFSET + 32;
 const ROW_HEADER_BYTES = 5;
 const [IS_TOMBSTONE, STARTS_REVISION] = [1, 2];
 
-/** At this time, the cluster had at least this revision, and had it at most an instant before. */
+/**
+ * A revision and the time at which the archiver read it. The cluster had at least this revision at that time, and had
+ * exactly this revision at most a moment earlier.
+ */
 export type Mark = readonly [timeMs: number, revision: number];
 
-/** Marks come every second. If two are further apart than this, it is unknown when the writes between them were made. */
+/**
+ * The archiver adds a mark every second. If two marks are further apart than this, the times of the writes between them
+ * are unknown.
+ */
 export const MAX_MARK_DISTANCE_MS = 3000;
 
-/** Whether two neighboring marks leave it unknown which revision the cluster had between them. */
+/** Checks whether the cluster's revision between two adjacent marks is unknown. */
 export function isUntimed(before: Mark, after: Mark): boolean {
   return before[1] !== after[1] && after[0] - before[0] > MAX_MARK_DISTANCE_MS;
 }
 
-/** What a segment says besides its rows. */
+/** The metadata that precedes a segment's rows. */
 export interface SegmentHeader {
   readonly clusterID: string;
   readonly first: number;
   readonly last: number;
   readonly marks: readonly Mark[];
-  /** The granted seconds of each lease that a row names, by its ID in decimal. */
+  /** The granted TTL in seconds of each lease that a row refers to, by decimal lease ID. */
   readonly leases: Readonly<Record<string, number>>;
   /** The revision of the users and roles, when it was last read. */
   readonly authRevision: number;
@@ -46,7 +52,7 @@ export interface Segment {
   readonly rows: () => Generator<SegmentRow>;
 }
 
-/** Encodes rows in the order of their revisions, which have no holes. */
+/** Encodes rows. They must be in revision order, with no revision missing. */
 export function encodeRows(rows: readonly SegmentRow[]): Buffer {
   const bytes = Buffer.allocUnsafe(rows.reduce((sum, { record }) => sum + ROW_HEADER_BYTES + record.length, 0));
   let offset = 0;
@@ -59,13 +65,13 @@ export function encodeRows(rows: readonly SegmentRow[]): Buffer {
   return bytes;
 }
 
-/** A segment's bytes before encryption. `rows` are results of `encodeRows`. */
+/** Encodes a segment, without encrypting it. `rows` are results of `encodeRows`. */
 export async function encodeSegment(header: SegmentHeader, rows: readonly Uint8Array[]): Promise<Buffer> {
   const body = await promisify(zstdCompress)(Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), ...rows]));
   return Buffer.concat([MAGIC, Uint8Array.of(SEGMENT_FORMAT), hash("sha256", body, "buffer"), body]);
 }
 
-/** Checks and decodes a segment. Throws a JobError that says what is wrong with it. */
+/** Validates and decodes a segment. If it is invalid, throws a JobError that describes the problem. */
 export async function decodeSegment(stored: Uint8Array): Promise<Segment> {
   const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
   if (bytes.length < BODY_OFFSET || !MAGIC.equals(bytes.subarray(0, MAGIC.length)))

@@ -1,10 +1,16 @@
-/** No namespace has this name, so the archive never mixes with backups. */
+/**
+ * The archive's top-level folder. No namespace can have this name, so the archive's keys never collide with those of
+ * backups.
+ */
 const ROOT = "_archive";
 const REVISION_DIGITS = 16;
 const SEGMENT_FILE = /^(\d{16})-(\d{16})-(\d{13})-[0-9a-f]{8}\.seg$/;
 const UNTIMED_FILE = /^(\d{13})-(\d{13})-[0-9a-f]{8}\.untimed$/;
 
-/** One unbroken history of revisions. An in-place restore and a recovery each start another, with a new cluster ID. */
+/**
+ * One continuous history of revisions. An in-place restore and a recovery each start a new timeline, with a new cluster
+ * ID.
+ */
 export interface Timeline {
   readonly namespace: string;
   readonly cluster: string;
@@ -12,7 +18,7 @@ export interface Timeline {
   readonly clusterId: string;
 }
 
-/** The revisions of a segment. One without rows has `first = last + 1`. */
+/** The revision range of a segment. A segment without rows has `first = last + 1`. */
 export interface SegmentSpan {
   readonly first: number;
   readonly last: number;
@@ -26,7 +32,7 @@ export interface StoredSegment extends SegmentSpan {
   readonly size: number;
 }
 
-/** Unix milliseconds. */
+/** A time range in Unix milliseconds. */
 export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;
@@ -37,36 +43,36 @@ export interface StoredUntimedSpan extends TimeSpan {
   readonly key: string;
 }
 
-/** The prefix of the segments of all clusters with this name, or of one cluster if `clusterUid` is given. */
+/** Returns the key prefix of the segments of all clusters with this name, or of one cluster if `clusterUid` is set. */
 export function archivePrefix({ namespace, cluster, clusterUid }: ArchivedCluster): string {
   return `${[ROOT, namespace, cluster, ...(clusterUid === undefined ? [] : [clusterUid])].join("/")}/`;
 }
 
-/** Whose archive is meant. */
+/** Identifies the cluster that an archive belongs to. */
 export interface ArchivedCluster {
   readonly namespace: string;
   readonly cluster: string;
   readonly clusterUid?: string | undefined;
 }
 
-/** The key of a segment. `writer` keeps two archivers from choosing the same one. */
+/** Returns the key of a segment. `writer` prevents two archivers from choosing the same key. */
 export function segmentKey(timeline: Timeline, { first, last, timeMs }: SegmentSpan, writer: string): string {
   const numbers = [first, last].map((revision) => String(revision).padStart(REVISION_DIGITS, "0"));
   return timelineKey(timeline, `${[...numbers, padTime(timeMs), writer].join("-")}.seg`);
 }
 
-/** The inverse of `segmentKey`. Undefined for any other key. */
+/** Parses a key that `segmentKey` created. Returns undefined for any other key. */
 export function parseSegmentKey(key: string): { readonly timeline: Timeline; readonly span: SegmentSpan } | undefined {
   const { timeline, numbers: [first = 0, last = 0, timeMs = 0] = [] } = parseKey(key, SEGMENT_FILE) ?? {};
   return timeline && { timeline, span: { first, last, timeMs } };
 }
 
-/** The key of the file that shows an untimed span in a listing. */
+/** Returns the key of the file that makes an untimed span visible in a listing. */
 export function untimedKey(timeline: Timeline, { fromMs, toMs }: TimeSpan, writer: string): string {
   return timelineKey(timeline, `${padTime(fromMs)}-${padTime(toMs)}-${writer}.untimed`);
 }
 
-/** The inverse of `untimedKey`. Undefined for any other key. */
+/** Parses a key that `untimedKey` created. Returns undefined for any other key. */
 export function parseUntimedKey(key: string): { readonly timeline: Timeline; readonly span: TimeSpan } | undefined {
   const { timeline, numbers: [fromMs = 0, toMs = 0] = [] } = parseKey(key, UNTIMED_FILE) ?? {};
   return timeline && { timeline, span: { fromMs, toMs } };

@@ -8,7 +8,7 @@ import { decodeSegment, type Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { withUnreadableFileErrors } from "./unreadable-files.ts";
 
-/** Where segments are kept, and the file with the keys that encrypt them. */
+/** The store that holds the segments, and the file with their encryption keys. */
 export interface SegmentStore {
   readonly store: ObjectStore;
   readonly keyFile: string | undefined;
@@ -30,7 +30,10 @@ export async function putSegment(
   return stored.length;
 }
 
-/** Fetches a segment and checks it against its name. Throws an UnreadableFilesError if the fault is the segment's. */
+/**
+ * Fetches a segment and checks it against its name. Throws an UnreadableFilesError if the failure is specific to this
+ * segment.
+ */
 export function readSegment(segmentStore: SegmentStore, segment: StoredSegment): Promise<Segment> {
   return withUnreadableFileErrors(segment.key, () => fetchSegment(segmentStore, segment));
 }

@@ -1,12 +1,14 @@
 import { isObjectError, JobError, toJobError } from "../job/job-error.ts";
 import { IN_ARCHIVE_TIER, type Catalog } from "./catalog.ts";
 
-/** Each attempt leaves out at least one more file. */
+/** The limit on retries. Each retry excludes at least one more file. */
 const MAX_FAILURES = 16;
 
-/** Segments or base backups that are damaged, gone, in an archive tier or encrypted with a lost key. */
+/**
+ * The error for segments or base backups that are corrupt, missing, in an archive tier or encrypted with a lost key.
+ */
 export class UnreadableFilesError extends JobError {
-  /** The cause, by key. */
+  /** The cause for each file, by key. */
   readonly causes: ReadonlyMap<string, string>;
 
   constructor(code: JobError["code"], causes: ReadonlyMap<string, string>) {
@@ -15,7 +17,7 @@ export class UnreadableFilesError extends JobError {
   }
 }
 
-/** Runs the read of one file, and throws an UnreadableFilesError if the fault is that file's. */
+/** Runs the read of one file. Throws an UnreadableFilesError if the failure is specific to that file. */
 export async function withUnreadableFileErrors<T>(key: string, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
@@ -26,8 +28,8 @@ export async function withUnreadableFileErrors<T>(key: string, read: () => Promi
 }
 
 /**
- * Runs `work`, and repeats it without the files that it cannot read. An earlier backup or another archiver's segment may
- * then lead to the same target. If none does, the error has the code of the first failure.
+ * Runs `work`, and retries it without the files that it cannot read. An earlier backup or another archiver's segment
+ * may then lead to the same target. If none does, the error has the code of the first failure.
  */
 export async function retryWithoutUnreadable<T>(
   catalogs: readonly Catalog[],
@@ -49,7 +51,7 @@ export async function retryWithoutUnreadable<T>(
       }
       if (!(error instanceof JobError) || error.code !== "TargetNotCovered") throw error;
       if (!includeArchived) throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
-      // The refusal must not name a point that depends on an archived file.
+      // Retry without the archived files, so that the error does not suggest a point that depends on one.
       includeArchived = false;
     }
   }

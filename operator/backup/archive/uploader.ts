@@ -13,13 +13,13 @@ import {
 } from "./segment-name.ts";
 import { putSegment } from "./segment-store.ts";
 
-/** How much may wait for the store, before compression. */
+/** The limit on data that is waiting for upload, measured before compression. */
 const MAX_QUEUE_BYTES = 64 * 2 ** 20;
 const RETRY_MS = 2000;
-/** The name of an untimed span says everything. The content only states the format. */
+/** The content of an untimed span's file. It only states the format, because the file's name holds all of the data. */
 const UNTIMED_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 
-/** A segment on its way to the store. */
+/** A segment that is waiting for upload. */
 export interface PendingSegment {
   readonly span: SegmentSpan;
   readonly rawBytes: number;
@@ -60,7 +60,10 @@ export class Uploader {
     });
   }
 
-  /** The file is stored before any later segment, so a window never includes the span without showing it. */
+  /**
+   * Queues the file for an untimed span. It is stored before any later segment, so a window never includes the span
+   * without reporting it.
+   */
   addUntimed(span: TimeSpan): void {
     this.#queue = this.#queue.then(async () => {
       const { key } = await this.#upload((writer) => untimedKey(this.#timeline, span, writer), UNTIMED_CONTENT);
@@ -68,12 +71,15 @@ export class Uploader {
     });
   }
 
-  /** Resolves when everything that was added is stored. */
+  /** Resolves when all queued files are stored. */
   drained(): Promise<void> {
     return this.#queue;
   }
 
-  /** Each attempt has its own name, because an attempt that seemed to fail may have stored its object. */
+  /**
+   * Uploads a file, and retries until it is stored. Each attempt uses a new key, because an attempt that seemed to fail
+   * may have stored its object.
+   */
   async #upload(makeKey: (writer: string) => string, bytes: Uint8Array): Promise<StoredObject> {
     for (;;) {
       const key = makeKey(randomBytes(4).toString("hex"));

@@ -3,10 +3,13 @@ import { decrypterFor, encrypterFor, isWrongKey } from "./age-cipher.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { spool, writeChunks, type SpooledFile } from "../snapshot/spool.ts";
 
-/** Bytes in memory on each side of the cipher, which goes in pieces of 64 KiB. */
+/** The number of bytes held in memory on each side of the cipher, which works in chunks of 64 KiB. */
 const CHUNK_BYTES = 256 * 1024;
 
-/** Puts a file's encrypted form in its place: in the format of the `age` tool, which opens it without us. */
+/**
+ * Replaces a file with its encrypted version. The result is in the age format, so the `age` tool can decrypt it without
+ * Kvorum.
+ */
 export async function encryptInPlace(
   disk: Disk,
   file: DiskFile,
@@ -17,7 +20,10 @@ export async function encryptInPlace(
   return replaceFile(disk, file, (tempPath) => spool(disk, tempPath, ciphertext));
 }
 
-/** Puts what is in an encrypted file in its place. Undefined if no key fits; rejects if the file is damaged. */
+/**
+ * Replaces an encrypted file with its plaintext. Returns undefined if no key matches, and rejects if the file is
+ * corrupt.
+ */
 export async function decryptInPlace(
   disk: Disk,
   file: DiskFile,
@@ -36,7 +42,9 @@ async function* readChunks(file: DiskFile): AsyncGenerator<Uint8Array> {
   for (let position = 0; position < size; position += CHUNK_BYTES) yield await file.read(position, CHUNK_BYTES);
 }
 
-/** The other file lies beside it until it is whole. */
+/**
+ * Writes the new content to a temporary file beside the original, and renames it over the original once it is complete.
+ */
 async function replaceFile<T>(disk: Disk, { path }: DiskFile, write: (path: string) => Promise<T>): Promise<T> {
   const tempPath = `${path}.new`;
   try {

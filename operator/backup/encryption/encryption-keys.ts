@@ -4,17 +4,20 @@ import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import { readMountedText } from "../mounts/mounted-text.ts";
 
-/** What snapshots are encrypted with and opened by. */
+/** The keys that encrypt and decrypt snapshots. */
 export interface EncryptionKeys {
-  /** The public key of the first identity: new snapshots are encrypted for it. */
+  /** The public key of the first identity. New snapshots are encrypted for it. */
   readonly recipient: string;
-  /** All of them open snapshots, so that a key can be changed while there are backups of the former one. */
+  /**
+   * The private keys. Any of them can decrypt a snapshot, so a key can be rotated while backups that use the old key
+   * still exist.
+   */
   readonly identities: readonly string[];
   /** The public keys of all identities. */
   readonly recipients: readonly string[];
 }
 
-/** Reads the file that `age-keygen` writes: an identity a line, and comments. */
+/** Reads a key file in the format of `age-keygen`, which has one identity per line and may have comments. */
 export async function encryptionKeys(dependencies: JobDependencies, file: string): Promise<EncryptionKeys> {
   const text = await awaitMounted(dependencies, file, () => readMountedText(dependencies.disk, file));
   if (text === undefined) {
@@ -26,12 +29,12 @@ export async function encryptionKeys(dependencies: JobDependencies, file: string
     .map((line) => line.trim())
     .filter((line) => line !== "" && !line.startsWith("#"));
   try {
-    // Each of them, so that one that is misspelt is not found out by a restore.
+    // Validate every identity now, so that a mistyped one is not first discovered during a restore.
     const recipients = await Promise.all(identities.map((identity) => identityToRecipient(identity)));
     const [recipient] = recipients;
     if (recipient !== undefined) return { recipient, identities, recipients };
   } catch {
-    // The reason may hold a part of a key.
+    // Discard the error, because its message may contain part of a key.
   }
   const advice = "set it to the output of age-keygen";
   throw new JobError("StoreInvalid", `key.txt in the store's encryption Secret is not a list of age keys: ${advice}`);

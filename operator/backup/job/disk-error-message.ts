@@ -1,6 +1,9 @@
 import type { DiskError } from "../../../server/ports/disk-error.ts";
 
-/** What failed, in the system's words: what a DiskError advises is for whoever runs a member, and here is none. */
+/**
+ * Describes a disk failure with the operating system's message. A DiskError's own message has advice for running a
+ * member, which does not apply to a Job.
+ */
 export function diskErrorMessage({ operation, path, cause }: DiskError): string {
   return `${operation} ${path}: ${cause instanceof Error ? cause.message : String(cause)}`;
 }

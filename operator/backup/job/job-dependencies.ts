@@ -4,11 +4,11 @@ import { freeBytes } from "../../../server/host/disk/free-space.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 
-/** What a Job needs of the machine, so that tests can give it another one. */
+/** The host services that a Job uses. Tests can replace them. */
 export interface JobDependencies {
   readonly disk: Disk;
   readonly openMemberStore: (folder: string) => Promise<Store>;
-  /** Bytes that can still be written below a folder. */
+  /** Returns the number of bytes that can still be written in a folder. */
   readonly freeBytes: (folder: string) => Promise<number>;
   readonly now: () => Date;
   readonly pause: (ms: number) => Promise<void>;
@@ -17,7 +17,7 @@ export interface JobDependencies {
   readonly countBytes?: (bytes: number) => void;
 }
 
-/** The machine that we run on. */
+/** Creates the dependencies that use the real host. */
 export function createJobDependencies(log: (line: string) => void): JobDependencies {
   return { disk: nodeDisk, openMemberStore, freeBytes, now: () => new Date(), pause: (ms) => sleep(ms), log };
 }

@@ -5,7 +5,7 @@ import type { JobErrorCode } from "../../types/jobs/job-error-code.ts";
 import { diskErrorMessage } from "./disk-error-message.ts";
 import { StoreError, type StoreFault } from "../store/object-store.ts";
 
-/** A Job that cannot go on; the message is a sentence for a condition. */
+/** An error that ends a Job. The message is written for use in a condition. */
 export class JobError extends Error {
   override readonly name = "JobError";
   readonly code: JobErrorCode;
@@ -27,12 +27,14 @@ const CODE_BY_FAULT = {
   Unexpected: "StoreFailed",
 } as const satisfies Record<StoreFault, JobErrorCode>;
 
-/** Whether a failure concerns one stored object, so that the store's other objects may be readable. */
+/**
+ * Checks whether a failure is specific to one stored object, so that the store's other objects may still be readable.
+ */
 export function isObjectError({ code }: JobError): boolean {
   return ["Damaged", "Foreign", "BackupNotFound", "ObjectArchived", "KeyNotFound"].includes(code);
 }
 
-/** What a failure means; bugs are `Unexpected`. */
+/** Converts any error to a JobError. A bug gets the code `Unexpected`. */
 export function toJobError(error: unknown): JobError {
   if (error instanceof JobError) return error;
   if (error instanceof StoreError) return new JobError(CODE_BY_FAULT[error.fault], error.message, { cause: error });

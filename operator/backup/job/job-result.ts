@@ -4,17 +4,17 @@ import { isTransientJobError } from "../../types/jobs/job-error-code.ts";
 import type { FailedResult, JobResult } from "../../types/jobs/job-result.ts";
 import type { JobError } from "./job-error.ts";
 
-/** kubelet keeps 4096 bytes of a container's last words; the rest of a result takes less than half. */
+/** The kubelet keeps 4096 bytes of a termination message. The other fields of a result need less than half of that. */
 const MAX_MESSAGE_LENGTH = 1500;
 
-/** Where kubelet looks for a container's last words unless the pod says otherwise. */
+/** The default path from which the kubelet reads a container's termination message. */
 const TERMINATION_LOG = "/dev/termination-log";
 
-/** What surrounds a command. */
+/** The outputs of a command. */
 export interface JobEnvironment {
-  /** A line for whoever reads the log of the pod. */
+  /** Writes a line to the pod's log. */
   readonly log: (line: string) => void;
-  /** Where the result goes besides the log; the pod's own place for it if undefined. */
+  /** The file that receives the result, in addition to the log. Defaults to the pod's termination log. */
   readonly resultFile?: string | undefined;
 }
 
@@ -29,22 +29,25 @@ export async function finishJob(
   return exitCodeOf(result);
 }
 
-/** The result of a failure. */
+/** Converts an error to a failed result, and truncates a long message. */
 export function failedResult({ code, message }: JobError): FailedResult {
   const truncated = message.length <= MAX_MESSAGE_LENGTH ? message : `${message.slice(0, MAX_MESSAGE_LENGTH)} …`;
   return { ok: false, error: { code, message: truncated, retryable: isTransientJobError(code) } };
 }
 
-/** Exit codes: done; another try may help; only a person can help. */
+/** The exit codes for success, for a failure that a retry may fix, and for a failure that needs manual intervention. */
 export const JobExit = { done: 0, tryAgain: 1, failed: 2 } as const;
 
-/** The exit code of a result. */
+/** Returns the exit code for a result. */
 export function exitCodeOf(result: JobResult): number {
   if (result.ok) return JobExit.done;
   return result.error.retryable ? JobExit.tryAgain : JobExit.failed;
 }
 
-/** Leaves a result where kubelet looks for a container's last words; outside of a pod there is no such place. */
+/**
+ * Writes a result to the container's termination message file. Disk errors are ignored, because that file does not
+ * exist outside a pod.
+ */
 export async function writeTerminationMessage(disk: Disk, path: string, result: JobResult): Promise<void> {
   try {
     const file = await disk.open(path, "existing");

@@ -1,7 +1,10 @@
 import { JobError } from "./job-error.ts";
 import type { JobDependencies } from "./job-dependencies.ts";
 
-/** Ends a Job whose pod has not so many bytes free in a folder; `purpose` goes on from "no room". */
+/**
+ * Throws a JobError if `folder` has fewer than `neededBytes` free. `purpose` follows "not enough disk space" in the
+ * message.
+ */
 export async function requireFreeSpace(
   { freeBytes }: Pick<JobDependencies, "freeBytes">,
   folder: string,

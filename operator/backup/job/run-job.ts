@@ -8,12 +8,15 @@ import type { ObjectStore } from "../store/object-store.ts";
 import { openStore, type StoreFlags } from "../store/open-store.ts";
 import { StallWatchdog } from "./stall-watchdog.ts";
 
-/** The work of a command. It opens its store when it needs it: what can be known without it is not held up by it. */
+/**
+ * The work of a command. It calls `open` only when it needs the store, so that the store cannot delay a result that
+ * does not depend on it.
+ */
 export type Job = (open: () => Promise<ObjectStore>, dependencies: JobDependencies) => Promise<JobResult>;
 
 /**
- * Runs a command to its end: its result, or the failure that it came to, is the last line of the log and the container's
- * last words. Resolves with the exit code.
+ * Runs a command to completion and returns the exit code. Its result or failure becomes the last line of the log and
+ * the container's termination message.
  */
 export async function runJob(flags: StoreFlags, environment: JobEnvironment, job: Job): Promise<number> {
   useNativeCrc32c();
@@ -37,7 +40,7 @@ async function executeJob(flags: StoreFlags, dependencies: JobDependencies, job:
     return await job(open, dependencies);
   } catch (error) {
     const failure = toJobError(error);
-    // A bug: its stack is all that there is to find it by.
+    // This is a bug, and the stack trace is the only way to locate it.
     if (failure.code === "Unexpected" && error instanceof Error) dependencies.log(error.stack ?? error.message);
     return failedResult(failure);
   } finally {

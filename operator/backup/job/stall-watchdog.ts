@@ -11,10 +11,10 @@ const STALL_MINUTES = 15;
 
 /**
  * Logs a Job's progress every minute, and reports when there has been none for too long. Every phase of a backup or
- * restore reads or writes a local file or a member's store, so it counts those bytes.
+ * restore reads or writes a local file or a member's store, so progress is measured in those bytes.
  */
 export class StallWatchdog {
-  /** The work must do its I/O through this. */
+  /** The metered dependencies. The Job must do its I/O through them. */
   readonly dependencies: JobDependencies;
   readonly #timer: Timer;
   #bytes = 0;

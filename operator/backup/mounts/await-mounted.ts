@@ -1,10 +1,16 @@
 import type { JobDependencies } from "../job/job-dependencies.ts";
 
-/** Kubelet looks about once a minute for what a pod began without. With its retries a Job waits for ten minutes. */
+/**
+ * The kubelet checks about once a minute for a Secret or ConfigMap that was missing when the pod started. Including its
+ * retries, a Job waits for ten minutes.
+ */
 const TIMEOUT_MS = 120_000;
 const POLL_MS = 5000;
 
-/** What a Secret or ConfigMap holds, which may be made a little later than what names it; undefined if it does not come. */
+/**
+ * Polls `read` until it returns the content of a mounted Secret or ConfigMap, which may be created shortly after the
+ * object that refers to it. Returns undefined on timeout.
+ */
 export async function awaitMounted<T>(
   { pause, log }: Pick<JobDependencies, "pause" | "log">,
   file: string,

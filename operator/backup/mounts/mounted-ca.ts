@@ -4,7 +4,7 @@ import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import { readMountedText } from "./mounted-text.ts";
 
-/** The certificates in PEM that a store's server has to be signed by, out of the file where kubelet has mounted them. */
+/** Reads the PEM CA certificates that verify a store's server, from the file where the kubelet has mounted them. */
 export async function readMountedCA(
   dependencies: JobDependencies,
   field: "s3" | "azure",

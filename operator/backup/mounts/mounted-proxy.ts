@@ -6,15 +6,18 @@ import type { JobDependencies } from "../job/job-dependencies.ts";
 import { readMountedText } from "./mounted-text.ts";
 import type { StoreProxy } from "../store/store-agents.ts";
 
-/** How a command is told about its proxy. */
+/** The flags that configure a command's proxy. */
 export interface ProxyFlags {
   readonly url: string | undefined;
   readonly noProxy: string | undefined;
-  /** Holds the login. */
+  /** The folder that holds the proxy's username and password. */
   readonly folder: string | undefined;
 }
 
-/** The store's proxy, with the login from the folder where kubelet has mounted its Secret; undefined if it has none. */
+/**
+ * Returns the store's proxy, or undefined if it has none. The credentials come from the folder where the kubelet has
+ * mounted their Secret.
+ */
 export async function readMountedProxy(
   dependencies: JobDependencies,
   field: "s3" | "azure",

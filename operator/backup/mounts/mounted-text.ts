@@ -1,12 +1,12 @@
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 
-/** Kubernetes takes no larger Secrets and ConfigMaps. */
+/** The largest Secret or ConfigMap that Kubernetes accepts. */
 const MAX_BYTES = 1024 * 1024;
 
 /**
- * What a Secret or ConfigMap has under one of its keys, which is a file where kubelet has mounted it; undefined if there is
- * none. Without the line end that most editors and shells put behind it.
+ * Reads one key of a mounted Secret or ConfigMap, or returns undefined if its file does not exist. The text is trimmed,
+ * because most editors and shells append a newline.
  */
 export async function readMountedText(disk: Disk, path: string): Promise<string | undefined> {
   try {

@@ -5,18 +5,18 @@ import { JobError } from "../job/job-error.ts";
 import { listBackups, usableManifest, skipCause, type ListedBackup } from "./list-backups.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 
-/** Other clusters of the same name that are told of; whoever has more has to look for himself. */
+/** How many other clusters of the same name are reported. If there are more, the user must look in the store. */
 const MAX_OTHER_CLUSTERS = 5;
 
-/** Whose backups are looked through. */
+/** The cluster whose backups are searched. */
 export interface BackedUpCluster {
   readonly namespace: string;
   readonly cluster: string;
-  /** Undefined: every cluster that ever had the name. */
+  /** If undefined, the search covers every cluster that has had this name. */
   readonly clusterUid?: string | undefined;
 }
 
-/** The newest backup, and the UIDs of other clusters of that name which have backups in the store, too. */
+/** The newest backup, and the UIDs of other clusters with the same name that also have backups in the store. */
 export interface LatestBackup {
   readonly manifest: Manifest;
   readonly others: readonly string[];
@@ -25,9 +25,9 @@ export interface LatestBackup {
 }
 
 /**
- * Finds a cluster's newest backup by the manifests in the store, because another Kubernetes may have had the EtcdBackups.
- * It ignores the backup of a volume, whose member may have stopped long before. It skips an unreadable backup only if that
- * is older than the result.
+ * Finds a cluster's newest backup from the manifests in the store, because the EtcdBackups may have been in another
+ * Kubernetes cluster. It ignores backups of volumes, because their member may have stopped long before. It skips an
+ * unreadable backup only if that backup is older than the result.
  */
 export async function findLatestBackup(
   store: ObjectStore,
@@ -60,7 +60,10 @@ export async function findLatestBackup(
   return { manifest: latest.manifest, others, skipped: skipped.map(skipCause) };
 }
 
-/** Overwriting a manifest changes its time, so the snapshot's time comes first. */
+/**
+ * Returns the time at which a backup was stored. It prefers the snapshot's time, because overwriting a manifest changes
+ * the manifest's time.
+ */
 function storedMs({ snapshot, manifestFile }: ListedBackup): number {
   return (snapshot ?? manifestFile)?.modifiedMs ?? Infinity;
 }
@@ -73,13 +76,16 @@ function unreadableBackupError(newest: ListedBackup, older: ListedBackup | undef
   return new JobError(code, `the latest backup cannot be read: ${skipCause(newest)}${advice}`);
 }
 
-/** The last backup of a deleted cluster is read from a volume too, but from one that holds every acknowledged write. */
+/**
+ * Checks whether a backup was read from a volume that may lack recent writes. The final backup of a deleted cluster is
+ * also read from a volume, but that volume holds every acknowledged write.
+ */
 function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble }: Manifest): boolean {
   const isFinal = backupName === finalBackupName(clusterName, clusterUID) && logTrouble === undefined;
   return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
 }
 
-/** Keys break ties, so that everybody finds the same. */
+/** Compares backups by completion time. Keys break ties, so that every search finds the same backup. */
 function isLater(left: Manifest, right: Manifest): boolean {
   const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
   return differenceMs > 0 || (differenceMs === 0 && left.key > right.key);

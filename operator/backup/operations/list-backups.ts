@@ -17,11 +17,14 @@ export interface ListedBackup {
   readonly snapshot: ListedObject | undefined;
   /** Undefined while the backup is being taken, and after a failed attempt. */
   readonly manifestFile: ListedObject | undefined;
-  /** The manifest, or why it cannot be read. */
+  /** The manifest, or the error that prevented reading it. */
   readonly content: Manifest | JobError | undefined;
 }
 
-/** Lists the backups below a prefix, and reads each manifest unless `known` has it unchanged. */
+/**
+ * Lists the backups below a prefix. It reads each manifest, unless `known` has the backup and its manifest file is
+ * unchanged.
+ */
 export async function listBackups(
   store: ObjectStore,
   prefix: string,
@@ -42,12 +45,12 @@ export async function listBackups(
   return backups;
 }
 
-/** The manifest of a backup that has both of its files. */
+/** Returns a backup's manifest if the snapshot exists and the manifest is readable. */
 export function usableManifest({ snapshot, content }: ListedBackup): Manifest | undefined {
   return snapshot && !(content instanceof JobError) ? content : undefined;
 }
 
-/** Why `manifestOf` has no result. */
+/** Returns the reason why `usableManifest` returns undefined for a backup. */
 export function skipCause({ key, content }: ListedBackup): string {
   if (content instanceof JobError) return content.message;
   return content ? `${key} is missing` : `${key} has no manifest`;

@@ -3,10 +3,13 @@ import { parseManifest, type Manifest } from "../../types/backup/manifest.ts";
 import { JobError } from "../job/job-error.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 
-/** A manifest has about a thousand bytes; something larger is none. */
+/** A manifest has about a thousand bytes, so an object above this limit cannot be one. */
 const MAX_MANIFEST_BYTES = 64 * 1024;
 
-/** The manifest beside a snapshot; undefined if there is none. Something else in its place is a Foreign JobError. */
+/**
+ * Reads the manifest beside a snapshot, or returns undefined if there is none. Throws a JobError with the code
+ * `Foreign` if the object at that key is not a manifest.
+ */
 export async function readStoredManifest(store: ObjectStore, snapshot: string): Promise<Manifest | undefined> {
   const key = manifestKey(snapshot);
   const object = await store.head(key);

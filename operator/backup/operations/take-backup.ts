@@ -24,36 +24,42 @@ import { readStoredManifest } from "./stored-manifest.ts";
 import { readBack } from "./verify-backup.ts";
 import type { FetchedSnapshot } from "../snapshot/volume-snapshot.ts";
 
-/** What a pod's disk must have beyond the snapshot itself. */
+/** The free space that a pod's disk must have in addition to the snapshot itself. */
 const RESERVED_BYTES = 64 * 1024 * 1024;
 
 export interface TakeBackupOptions {
   readonly location: BackupLocation;
-  /** UID of the EtcdBackup: another one of that name may have left its snapshot there. */
+  /** The UID of the EtcdBackup. An earlier EtcdBackup with the same name may have left a snapshot at the same key. */
   readonly backupUid?: string | undefined;
   readonly endpoints: readonly SourceEndpoint[];
-  /** The volume of a member that does not run: it is read instead of asking anybody. */
+  /** The volume of a stopped member, to read instead of requesting a snapshot from a running member. */
   readonly dataFolder?: string | undefined;
-  /** The moment to rebuild from the store's archive, instead of asking a member. */
+  /** The point in time to rebuild from the store's archive, instead of requesting a snapshot from a member. */
   readonly fromArchive?: ArchiveTarget | undefined;
-  /** What the members must belong to: a cluster of the same name may be another one by now. */
+  /** The cluster ID that the members must have. The cluster may have been replaced by another with the same name. */
   readonly clusterId?: HexId | undefined;
-  /** Whether members are taken as they are: one that is left over has no quorum behind it. */
+  /** Whether to accept a member without a quorum, such as the last survivor of a cluster. */
   readonly isAlone?: boolean;
-  /** What members that take clients with TLS are called with. */
+  /** The TLS settings for members that serve clients over TLS. */
   readonly tls?: ClientTls;
   readonly user?: UserLogin;
   readonly store: ObjectStore;
-  /** With the keys of the store's encryption: nothing leaves in the clear if there is one. */
+  /** The file with the store's encryption keys. If it is set, the snapshot is never uploaded unencrypted. */
   readonly keyFile?: string | undefined;
-  /** For the snapshot on its way out, and then again on its way back: never both at a time. */
+  /**
+   * The folder that holds the snapshot before the upload, and the copy that is read back afterward. It never holds both
+   * at once.
+   */
   readonly workFolder: string;
   readonly dependencies: JobDependencies;
 }
 
 /**
- * Takes a backup: from a healthy member, through a file that is checked, into the store, back again and checked, and last
- * the manifest. Safe to repeat after an end at any moment: with a manifest it is done, without one it is begun anew.
+ * Takes a backup. It fetches a snapshot from a healthy member into a file, checks it, uploads it, reads it back and
+ * checks it again. The manifest is written last.
+ *
+ * It is safe to repeat after an interruption at any point. If the manifest exists, the backup is complete. Otherwise it
+ * starts over.
  */
 export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> {
   const { location, backupUid, store, keyFile, dependencies } = options;
@@ -79,7 +85,7 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
     dependencies.log(`storing revision ${String(facts.revision)}, ${String(upload.sizeBytes)} bytes, as ${key}`);
     const { parts } = await putFile(store, key, upload);
     const completedAt = dependencies.now();
-    // Its place on the disk is needed for what comes back.
+    // Free the disk space for the copy that is read back.
     await dependencies.disk.remove(path);
     const encryptedFor = keys?.recipient;
     const checked = await readBack({
@@ -100,13 +106,13 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
   }
 }
 
-/** What encrypts is loaded for those who want it. */
+/** Reads the encryption keys. The encryption code is loaded only for stores that use it. */
 async function loadEncryptionKeys(keyFile: string, dependencies: JobDependencies): Promise<EncryptionKeys> {
   const { encryptionKeys } = await import("../encryption/encryption-keys.ts");
   return encryptionKeys(dependencies, keyFile);
 }
 
-/** In the place of the snapshot itself. */
+/** Replaces the snapshot with its encrypted version. */
 async function encrypt(
   { file }: SpooledFile,
   keys: EncryptionKeys,
@@ -132,7 +138,10 @@ async function putFile(store: ObjectStore, key: string, { file, sizeBytes }: Spo
   }
 }
 
-/** From the best member that can give one; the next one is asked when it breaks off or arrives damaged. */
+/**
+ * Fetches a snapshot from a volume, from the archive or from the best available member. If a member's transfer fails or
+ * its snapshot is corrupt, it tries the next member.
+ */
 async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapshot> {
   const { endpoints, dataFolder, clusterId, isAlone, tls, user, keyFile, workFolder, dependencies } = options;
   if (dataFolder !== undefined) {
@@ -163,7 +172,7 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
   const path = join(workFolder, "snapshot.db");
   const failures: string[] = [];
   for (const source of sources) {
-    // Its encrypted form lies beside it for a while.
+    // During encryption, the plaintext and the encrypted copy are both on disk.
     const bytes = keyFile === undefined ? source.dbSize : 2 * source.dbSize;
     await requireFreeSpace(dependencies, workFolder, bytes + RESERVED_BYTES, "for the snapshot in the pod");
     const startedAt = dependencies.now();

@@ -9,29 +9,32 @@ import type { ObjectStore } from "../store/object-store.ts";
 import { requireFreeSpace } from "../job/require-free-space.ts";
 import { readStoredManifest } from "./stored-manifest.ts";
 
-/** What a pod's disk must have beyond the snapshot itself. */
+/** The free space that a pod's disk must have in addition to the snapshot itself. */
 const RESERVED_BYTES = 16 * 1024 * 1024;
 
 export interface VerifyBackupOptions {
   readonly store: ObjectStore;
   readonly key: string;
-  /** What the bytes must be besides what the manifest says. */
+  /** The expected SHA-256, which is checked in addition to the manifest. */
   readonly sha256?: string | undefined;
-  /** With the keys of the store's encryption. */
+  /** The file with the store's encryption keys. */
   readonly keyFile?: string | undefined;
   readonly workFolder: string;
-  /** Where the snapshot stays under its key, decrypted; it does not stay if undefined. */
+  /** The folder in which to keep the decrypted snapshot, under its key. If undefined, the snapshot is not kept. */
   readonly keepFolder?: string | undefined;
   readonly dependencies: JobDependencies;
 }
 
-/** What a stored snapshot was found to be; the manifest if there is one, as there is for every backup of ours. */
+/**
+ * The result of verifying a stored snapshot. It includes the manifest if there is one. Every backup that Kvorum takes
+ * has one.
+ */
 export interface VerifiedBackup extends CheckedSnapshot {
   readonly manifest: Manifest | undefined;
   readonly verifiedAt: Date;
 }
 
-/** Reads a stored snapshot back to its end and compares it with its manifest. Throws a JobError if it is not intact. */
+/** Reads a stored snapshot in full and compares it with its manifest. Throws a JobError if it is not intact. */
 export async function verifyBackup({
   store,
   key,
@@ -59,7 +62,7 @@ export async function verifyBackup({
   return { ...checked, manifest, verifiedAt: dependencies.now() };
 }
 
-/** The manifest is not of the backup that was meant. */
+/** Returns the error for a manifest that belongs to a different backup than the requested one. */
 export function wrongBackupError(
   { description }: ObjectStore,
   key: string,
@@ -70,7 +73,7 @@ export function wrongBackupError(
   return new JobError("Foreign", `${message}; correct the key or the checksum`);
 }
 
-/** What a manifest says that the bytes must say, too. */
+/** Returns the values from a manifest that its snapshot must match. */
 export function expectationsFromManifest(manifest: Manifest): Omit<ExpectedSnapshot, "name"> {
   const { sha256, encryptedFor, revision, compactRevision, hashKV, statusHash, raftTerm, raftIndex } = manifest;
   const facts = { revision, compactRevision, hashKv: hashKV, statusHash, raftTerm, raftIndex };
@@ -81,7 +84,7 @@ interface ReadBackOptions {
   readonly store: ObjectStore;
   readonly key: string;
   readonly keyFile: string | undefined;
-  /** The file that it is read into, which is gone afterwards unless it is kept. */
+  /** The file that the snapshot is downloaded to. It is removed afterward unless `shouldKeepFile` is set. */
   readonly path: string;
   readonly shouldKeepFile?: boolean;
   readonly dependencies: JobDependencies;
@@ -93,7 +96,7 @@ export async function readBack(options: ReadBackOptions): Promise<CheckedSnapsho
   const { store, key, keyFile, path, shouldKeepFile = false, dependencies, expected } = options;
   const object = await store.head(key);
   if (!object) throw backupNotFoundError(store, key);
-  // An encrypted one and what is in it lie side by side for a while.
+  // During decryption, the encrypted file and its plaintext are both on disk.
   const copies = expected.encryptedFor === undefined ? 1 : 2;
   await requireFreeSpace(dependencies, join(path, ".."), copies * object.size + RESERVED_BYTES, `to read ${key} back`);
   dependencies.log(`reading ${key} back, ${String(object.size)} bytes`);
@@ -105,7 +108,7 @@ export async function readBack(options: ReadBackOptions): Promise<CheckedSnapsho
   }
 }
 
-/** There is nothing under that key. */
+/** Returns the error for a key that does not exist in the store. */
 export function backupNotFoundError({ description }: ObjectStore, key: string): JobError {
   return new JobError(
     "BackupNotFound",

@@ -3,8 +3,8 @@ import type { Store } from "../../../server/backend/store.ts";
 import { encodeRevision } from "../../../server/backend/revision.ts";
 
 /**
- * The newest revision in a member's store, found by halves: rows are in the order of their revisions, and a store may have
- * many millions of them.
+ * Returns the newest revision in a member's store. It uses a binary search, because the rows are sorted by revision and
+ * a store may have many millions of them.
  */
 export async function findLastRevision(store: Store): Promise<number> {
   let [low, high] = [0, Number.MAX_SAFE_INTEGER];

@@ -8,15 +8,18 @@ import { restoreFetch, type RestoreFetchOptions, type RestoreOutcome } from "./r
 import { RestoreVolume } from "./restore-volume.ts";
 
 /**
- * Makes other data for the first member of a running cluster's name. They lie beside the former ones, which are not touched:
- * a permit puts them in their place, and until then the volume can go back to the member that has it. Revisions go on above
- * all that clients may have seen, and those below count as compacted, so that watchers notice. This volume may be new or
- * behind, so `seenRevision` says how far the operator has seen the cluster come.
+ * Prepares the data for an in-place restore on the volume of a running cluster's first member. The new data is written
+ * beside the existing data, which is not modified. A permit later swaps the new data in. Until then, the volume can be
+ * returned to the member that owns it.
+ *
+ * Revisions continue above any that clients may have seen, and lower ones count as compacted, so that watchers notice
+ * the restore. This volume may be new or out of date, so `highestRevision` is the highest revision that the operator
+ * has observed in the cluster.
  */
 export async function prepareReplacement(options: RestoreFetchOptions, highestRevision = 0): Promise<RestoreOutcome> {
   const { clusterUid, key, dependencies } = options;
   const folder = dataFolder(options.dataFolder, undefined);
-  // An earlier restore may have got its permit, and no further.
+  // An earlier restore may have been interrupted after it received its permit.
   await finishReplacement(dependencies.disk, folder);
   const { owner } = await readVolume(dependencies.disk, folder);
   if (owner.kind === "present" && owner.content.permit.clusterUid === clusterUid) return { kind: "Owned" };
@@ -26,12 +29,12 @@ export async function prepareReplacement(options: RestoreFetchOptions, highestRe
     if (marker) return { kind: "Restored", marker };
   }
   const aboveRevision = Math.max(await readExistingRevision(options), highestRevision) + REVISION_BUMP;
-  // What another restore has made there, or not made to its end, is of no use to this one.
+  // Discard any complete or partial data that another restore left there.
   await dependencies.disk.remove(stagingFolder);
   return restoreFetch({ ...options, dataFolder: stagingFolder, aboveRevision, bump: REVISION_BUMP });
 }
 
-/** The newest revision of the former data; 0 if there are none. Clients may have seen it. */
+/** Returns the newest revision of the existing data, which clients may have seen, or 0 if there is no data. */
 async function readExistingRevision({ dependencies, dataFolder: root }: RestoreFetchOptions): Promise<number> {
   const path = await newestStoreFolder(dependencies.disk, dataFolder(root, undefined));
   if (path === undefined) return 0;

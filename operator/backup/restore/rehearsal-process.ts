@@ -2,13 +2,13 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { JobError } from "../job/job-error.ts";
 
-/** How much of a program's output is kept. */
+/** How many characters are kept from the end of a program's output. */
 const TAIL_LENGTH = 8192;
 
-/** The remedy for every lack of memory in a rehearsal. */
+/** The remedy for every out-of-memory failure in a rehearsal. */
 export const MEMORY_ADVICE = "raise the memory limit in the cluster's spec.resources";
 
-/** How a program ended. */
+/** The exit status and output of a program. */
 export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -16,13 +16,16 @@ export interface ProcessExit {
   readonly output: string;
 }
 
-/** One of Kvorum's programs, running. Each step of a rehearsal is a process, so that none keeps memory from the next. */
+/**
+ * A running Kvorum program. Each step of a rehearsal is a separate process, so that its memory is released before the
+ * next step starts.
+ */
 export interface RehearsalProcess {
   readonly exited: Promise<ProcessExit>;
   kill(): void;
 }
 
-/** Starts a program from `folder`, and passes its output on to the log. */
+/** Starts a program from `folder`, and forwards its output to the log. */
 export function startRehearsalProcess(
   folder: string,
   name: string,
@@ -43,12 +46,15 @@ export function startRehearsalProcess(
   return { exited, kill: () => void child.kill("SIGKILL") };
 }
 
-/** The last line that a program printed. */
+/** Returns the last line that a program printed. */
 export function lastLine({ output }: ProcessExit): string {
   return output.trimEnd().split("\n").at(-1) ?? "";
 }
 
-/** Why a step ended early. With cgroup v1, the kernel kills only the largest process of a container that is out of memory. */
+/**
+ * Returns the error for a step that exited unexpectedly. SIGKILL counts as out of memory, because with cgroup v1 the
+ * kernel kills only the largest process of a container that exceeds its limit.
+ */
 export function stepFailure(step: string, exit: ProcessExit): JobError {
   if (exit.signal === "SIGKILL" || /heap out of memory|does not fit in memory/.test(exit.output))
     return new JobError("OutOfMemory", `${step} ran out of memory: ${MEMORY_ADVICE}`);

@@ -13,10 +13,10 @@ import {
 const MEMBER = "rehearsal";
 const POLL_MS = 200;
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Six times what the largest store in the sizing table needs. */
+/** Six times the startup time of the largest store in the sizing table. */
 const START_TIMEOUT_MS = 3_600_000;
 
-/** What `kvorum-operator rehearse` is told. */
+/** The options of `kvorum-operator rehearse`. */
 export interface RehearseOptions {
   /** The folder of Kvorum's programs. */
   readonly programs: string;
@@ -36,7 +36,7 @@ type StartProgram = (program: string, args: readonly string[]) => RehearsalProce
 export async function rehearse(options: RehearseOptions, log: (line: string) => void): Promise<RehearsalPassed> {
   const start: StartProgram = (program, args) => startRehearsalProcess(options.programs, program, args, log);
   await restore(start, options);
-  // A running member revokes leases, and may require a login.
+  // Compare the hash before the member starts, because a running member revokes leases and may require a login.
   await compareHash(start, options);
   const warning = await checkMemberStarts(start, options);
   return { revision: options.revision, readyAt: new Date().toISOString(), ...(warning !== undefined && { warning }) };
@@ -70,7 +70,10 @@ async function compareHash(start: StartProgram, { dataDir, revision, hashKv }: R
   throw new JobError("Damaged", `${actual}, but the backup recorded ${String(hashKv)} at revision ${String(revision)}`);
 }
 
-/** Returns a warning if the member serves but would refuse writes. */
+/**
+ * Starts a member on the restored data and waits until it is ready. Returns a warning if the member serves but would
+ * refuse writes.
+ */
 async function checkMemberStarts(
   start: StartProgram,
   { dataDir, clientPort, peerPort, serverFlags }: RehearseOptions,
@@ -103,7 +106,7 @@ async function checkMemberStarts(
   }
 }
 
-/** The status is 0 if there is no response. */
+/** Sends a GET request. The status is 0 if there is no response. */
 async function get(url: string): Promise<{ readonly status: number; readonly text: string }> {
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });

@@ -15,32 +15,38 @@ import { readStoredManifest } from "../operations/stored-manifest.ts";
 import { wrongBackupError, expectationsFromManifest, backupNotFoundError } from "../operations/verify-backup.ts";
 
 export interface RestoreFetchOptions {
-  /** The store is not opened for a volume in which there is nothing to do. */
+  /** Opens the store. It is not called if the volume needs no restore. */
   readonly open: () => Promise<ObjectStore>;
   readonly key: string;
-  /** What the bytes must be besides what a manifest says. */
+  /** The expected SHA-256, which is checked in addition to the manifest. */
   readonly sha256?: string | undefined;
-  /** With the keys of the store's encryption. */
+  /** The file with the store's encryption keys. */
   readonly keyFile?: string | undefined;
   readonly dataFolder: string;
-  /** The EtcdCluster that is made; also the token that makes its ids differ from those of the old one. */
+  /**
+   * The UID of the new EtcdCluster. It is also the cluster token, so that the new cluster's IDs differ from the old
+   * cluster's.
+   */
   readonly clusterUid: string;
-  /** The one member of the new cluster; the others join it. */
+  /** The only initial member of the new cluster. The others join it. */
   readonly member: { readonly name: string; readonly peerUrl: string };
-  /** The revisions of the new cluster begin above this one; as in the snapshot if it is undefined. */
+  /** The new cluster's revisions begin above this one. If undefined, they continue from the snapshot's revision. */
   readonly aboveRevision?: number;
-  /** How much further than the snapshot they begin at least. */
+  /** The minimum amount that is added to the snapshot's revision. */
   readonly bump?: number;
   readonly dependencies: JobDependencies;
 }
 
-/** `Restored`: now or by an earlier run. `Owned`: a member has the volume already, and it is left alone. */
+/**
+ * The result of a restore. `Restored` means that this run or an earlier one restored the volume. `Owned` means that a
+ * member already owns the volume, which is left unchanged.
+ */
 export type RestoreOutcome =
   { readonly kind: "Restored"; readonly marker: RestoredMarker } | { readonly kind: "Owned" };
 
 /**
- * Fills the volume of a new cluster's first member with a snapshot. Until all is on disk, whatever fails leaves the volume
- * as it was; an end in the middle is begun anew by the next run, and one that is done is not done again.
+ * Restores a snapshot onto the volume of a new cluster's first member. Any failure before all data is on disk leaves
+ * the volume as it was. If a run is interrupted, the next run starts over. A completed restore is not repeated.
  */
 export async function restoreFetch(options: RestoreFetchOptions): Promise<RestoreOutcome> {
   const { key, clusterUid, dependencies } = options;
@@ -114,7 +120,7 @@ async function fetchAndRestore(
         token: clusterUid,
         members: [{ name: member.name, peerUrls: [member.peerUrl] }],
       },
-      // `fetchStored` has verified it.
+      // `fetchStoredSnapshot` has already verified the hash.
       skipHashCheck: true,
       bumpRevision: revisionBump(options, checked),
       random: cryptoRandom,

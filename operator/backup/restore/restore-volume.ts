@@ -4,26 +4,28 @@ import { makeDurableFolder } from "../../../server/data-dir/durable-folder.ts";
 import type { RestoredMarker } from "../../types/restore/restored-marker.ts";
 import { JobError } from "../job/job-error.ts";
 
-/** What a member that has the volume has written into it. */
+/** The file that a member writes when it takes ownership of the volume. */
 const OWNER_FILE = "owner.json";
 const RESTORED_FILE = "restored.json";
-/** There while a restore is under way: whatever else is in the volume then is this restore's and may go. */
+/**
+ * Exists while a restore is in progress. Everything else in the volume then belongs to that restore and may be deleted.
+ */
 const RESTORING_FILE = "restoring.json";
 const SNAPSHOT_FILE = "restoring.db";
 const MEMBER_FOLDER = "member";
-/** What a restore leaves when it is killed before or after it has said that it is under way. */
+/** Matches the files that a restore leaves if it is killed, whether before or after it has written `RESTORING_FILE`. */
 const TEMPORARY_FILE_PATTERN = /^(member\.restoring|restoring\.)/;
-/** Made by file systems. */
+/** Entries that file systems create. */
 const IGNORED_ENTRIES = new Set(["lost+found"]);
 const MAX_MARKER_BYTES = 64 * 1024;
 
-/** What a volume is found to be. */
+/** The state of a volume before a restore. */
 export type RestoreVolumeState =
   | { readonly kind: "Free" }
   | { readonly kind: "Owned" }
   | { readonly kind: "Restored"; readonly marker: RestoredMarker };
 
-/** The volume that a restore fills, and the files by which it knows how far it came. */
+/** The target volume of a restore. It manages the marker files that record the restore's progress. */
 export class RestoreVolume {
   readonly #disk: Disk;
   readonly #root: string;
@@ -33,14 +35,17 @@ export class RestoreVolume {
     this.#root = root;
   }
 
-  /** Where the snapshot lies while the data are made of it: on the same volume, which has room for both. */
+  /**
+   * Returns the path of the snapshot while it is being restored. It is on the same volume, which has space for both the
+   * snapshot and the restored data.
+   */
   static snapshotPath(root: string): string {
     return join(root, SNAPSHOT_FILE);
   }
 
   /**
-   * Looks at it and changes nothing. A volume with anything in it that is neither a member's nor this restore's own is
-   * refused with VolumeOccupied.
+   * Returns the volume's state without changing it. Throws `VolumeOccupied` if the volume holds anything that belongs
+   * neither to a member nor to this restore.
    */
   async inspect(clusterUid: string, key: string): Promise<RestoreVolumeState> {
     if (!(await this.#disk.exists(this.#root))) return { kind: "Free" };
@@ -53,7 +58,7 @@ export class RestoreVolume {
     throw volumeOccupiedError(`${this.#root} contains ${unexpected.join(", ")}, which was not created by a restore`);
   }
 
-  /** What the volume was filled with for that cluster; undefined if it was not. */
+  /** Returns the marker if the volume was restored from `key` for this cluster, and undefined otherwise. */
   async findMarker(clusterUid: string, key: string): Promise<RestoredMarker | undefined> {
     const isRestored =
       (await this.#disk.exists(join(this.#root, RESTORED_FILE))) &&
@@ -62,14 +67,14 @@ export class RestoreVolume {
     return marker?.clusterUid === clusterUid && marker.key === key ? marker : undefined;
   }
 
-  /** From here on, what is in the volume is this restore's. What an earlier one left half done goes. */
+  /** Marks the volume's contents as belonging to this restore, and removes the partial data of an earlier one. */
   async begin(): Promise<void> {
     await makeDurableFolder(this.#disk, this.#root);
     await this.#writeAtomically(RESTORING_FILE, "{}\n");
     await this.#removePartialData();
   }
 
-  /** The data are on disk: says what they are. */
+  /** Writes the marker that describes the restored data. Call it once the data is on disk. */
   async finish(marker: RestoredMarker): Promise<void> {
     await this.#disk.remove(join(this.#root, SNAPSHOT_FILE));
     await this.#writeAtomically(RESTORED_FILE, `${JSON.stringify(marker, undefined, 2)}\n`);
@@ -77,7 +82,7 @@ export class RestoreVolume {
     await this.#disk.syncFolder(this.#root);
   }
 
-  /** The volume is as it was before `begin`. */
+  /** Returns the volume to its state before `begin`. */
   async rollBack(): Promise<void> {
     await this.#removePartialData();
     await this.#disk.remove(join(this.#root, RESTORED_FILE));
@@ -99,7 +104,7 @@ export class RestoreVolume {
     if (marker.clusterUid !== clusterUid || marker.key !== key) {
       throw volumeOccupiedError(`${this.#root} was restored from ${marker.backup} for cluster ${marker.clusterUid}`);
     }
-    // Data that a member has never taken over and that are gone can be made again.
+    // If the data is missing and no member ever took ownership of it, it can be restored again.
     return hasData ? { kind: "Restored", marker } : { kind: "Free" };
   }
 

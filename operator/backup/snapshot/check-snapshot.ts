@@ -6,28 +6,28 @@ import { fileDigest } from "./file-digest.ts";
 import { JobError } from "../job/job-error.ts";
 import { readSnapshotFacts, type SnapshotFacts } from "./snapshot-facts.ts";
 
-/** What is known of a snapshot before it is looked at. */
+/** The expectations that a snapshot is checked against. */
 export interface ExpectedSnapshot {
-  /** For sentences: where it came from. */
+  /** A description of the snapshot's origin, for error messages. */
   readonly name: string;
   readonly sha256?: string | undefined;
-  /** The age recipient that a stored snapshot is encrypted for, as its manifest says. */
+  /** The age recipient that a stored snapshot is encrypted for, according to its manifest. */
   readonly encryptedFor?: string | undefined;
-  /** Those that are given must be found. */
+  /** Each value that is set must match the snapshot's. */
   readonly facts?: Partial<SnapshotFacts> | undefined;
   /** An unencrypted copy whose content has been checked. A snapshot with the same SHA-256 need not be checked again. */
   readonly checked?: Pick<CheckedSnapshot, "sha256" | "facts">;
 }
 
-/** What was found. */
+/** The result of checking a snapshot. */
 export interface CheckedSnapshot {
-  /** Of the file as it is stored: encrypted, if it is. So is its size. */
+  /** The SHA-256 of the file as it is stored. For an encrypted file, this and `sizeBytes` describe the ciphertext. */
   readonly sha256: string;
   readonly sizeBytes: number;
   readonly facts: SnapshotFacts;
 }
 
-/** Makes sure that a file has the bytes that were expected, whatever they mean. */
+/** Checks that a file has the expected SHA-256, without interpreting its content. */
 export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): Promise<Omit<CheckedSnapshot, "facts">> {
   const [sizeBytes, sha256] = [await file.size(), await fileDigest(file)];
   if (expected.sha256 === undefined || sha256 === expected.sha256) return { sizeBytes, sha256 };
@@ -35,8 +35,8 @@ export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): P
 }
 
 /**
- * Checks that a file is a snapshot that a member can start from, and the expected one: the hash at its end, and every page and
- * row. Throws a JobError that says what is wrong and what to do.
+ * Checks that a file is the expected snapshot, and that a member can start from it. It verifies the trailing hash and
+ * every page and row. Throws a JobError that names the problem and the remedy.
  */
 export async function checkContent(
   file: DiskFile,
@@ -65,7 +65,7 @@ export async function checkContent(
   }
 }
 
-/** What is to be said of a backup that is not what was stored. */
+/** Returns the error for a corrupt backup. */
 export function corruptSnapshotError(name: string, reason: string, cause?: Error): JobError {
   return new JobError("Damaged", `${name} is corrupt: ${reason}; use another backup`, { cause });
 }

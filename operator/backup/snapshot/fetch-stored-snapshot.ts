@@ -17,23 +17,23 @@ import type { ObjectStore, StoredObject } from "../store/object-store.ts";
 export interface FetchStoredOptions {
   readonly store: ObjectStore;
   readonly object: StoredObject;
-  /** Where the snapshot lies afterwards, ready for a member. */
+  /** The path of the resulting snapshot, which is ready for a member to use. */
   readonly path: string;
   readonly expected: ExpectedSnapshot;
-  /** With the keys of the store's encryption; read only if the snapshot is encrypted. */
+  /** The file with the store's encryption keys. It is read only if the snapshot is encrypted. */
   readonly keyFile: string | undefined;
   readonly dependencies: JobDependencies;
 }
 
-/** What to do about files that somebody has encrypted by hand in a way that cannot be read here. */
+/** Advice for files that a user has encrypted manually in an unsupported way. */
 const UNSUPPORTED_ENCRYPTION_ADVICE = {
   Armored: "is ASCII-armored, which is not supported: encrypt it with age without -a (--armor)",
   Passphrase: "is encrypted with a passphrase, which is not supported: encrypt it for the store's key with age -r",
 } as const;
 
 /**
- * Fetches a stored snapshot, opens it if it is encrypted, and checks it: first the bytes that were stored, for which nobody
- * needs a key, then what is in them. Whoever calls removes the file, also after a failure.
+ * Fetches a stored snapshot, decrypts it if necessary, and checks it. It first checks the stored bytes, which needs no
+ * key, and then their content. The caller must remove the file, even after a failure.
  */
 export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<CheckedSnapshot> {
   const { path, expected, dependencies } = options;
@@ -48,7 +48,10 @@ export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<
   }
 }
 
-/** The first half of `fetchStored`. It suffices when a manifest gives the checksum, because that content has been checked. */
+/**
+ * Downloads a snapshot, checks its SHA-256 and decrypts it, as the first half of `fetchStoredSnapshot`. This is enough
+ * when a manifest provides the checksum, because that content has already been checked.
+ */
 export async function fetchDecrypted(
   options: FetchStoredOptions,
 ): Promise<Omit<CheckedSnapshot, "facts"> & { readonly isEncrypted: boolean }> {
@@ -77,7 +80,7 @@ async function decryptSnapshot(
     const advice = "set the store's spec.encryption.keySecretRef to the Secret that holds its key";
     throw new JobError("KeyNotFound", `${message}: ${advice}`);
   }
-  // Most snapshots need none of this.
+  // Load the encryption code on demand, because most snapshots are not encrypted.
   const [{ encryptionKeys }, { decryptInPlace }] = [
     await import("../encryption/encryption-keys.ts"),
     await import("../encryption/age-file.ts"),

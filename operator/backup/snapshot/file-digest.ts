@@ -3,7 +3,7 @@ import type { DiskFile } from "../../../server/ports/disk.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
-/** The SHA-256 of a whole file in hex, as sha256sum prints it. */
+/** Returns the SHA-256 of a whole file in hex, as sha256sum prints it. */
 export async function fileDigest(file: DiskFile): Promise<string> {
   const hash = createHash("sha256");
   const buffer = new Uint8Array(CHUNK_BYTES);

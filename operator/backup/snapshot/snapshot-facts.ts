@@ -9,29 +9,32 @@ import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { userKey } from "../../../server/snapshot/snapshot-file.ts";
 import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 
-/** What a snapshot says about itself. All of it comes from its own bytes, so it belongs to these and no other state. */
+/**
+ * The revisions, hashes and versions of a snapshot. All of them are computed from the file itself, so they describe
+ * exactly its state.
+ */
 export interface SnapshotFacts {
-  /** The store's revision: what a member restored from it answers. */
+  /** The store's revision, which a member that is restored from the snapshot reports. */
   readonly revision: number;
-  /** Up to where history is compacted, or is being; -1 if it never was. */
+  /** The revision of the last compaction, even if it is still in progress, or -1 if there has been none. */
   readonly compactRevision: number;
-  /** HashKV at the revision, as `etcdutl hashkv` and `etcdctl endpoint hashkv` say it. */
+  /** The HashKV at `revision`, as `etcdutl hashkv` and `etcdctl endpoint hashkv` report it. */
   readonly hashKv: number;
-  /** What `etcdutl snapshot status` prints as hash: over all buckets. */
+  /** The hash of all buckets, as `etcdutl snapshot status` prints it. */
   readonly statusHash: number;
   /** The revision of the users and roles. */
   readonly authRevision: number;
-  /** Without the hash at the end of the file. */
+  /** The size of the database, without the file's trailing hash. */
   readonly databaseBytes: number;
-  /** Empty in files of etcd before 3.6. */
+  /** Empty in files from etcd releases before 3.6. */
   readonly storageVersion: string;
   readonly raftTerm: number;
   readonly raftIndex: number;
 }
 
 /**
- * Reads a whole database, every page and row of it, and works out what it holds. Whatever is damaged in its structure is a
- * SnapshotError. Memory grows by 24 bytes or so for each key that was changed since the last compaction, and no more.
+ * Reads every page and row of a database, and computes its revisions and hashes. Throws a SnapshotError if its
+ * structure is corrupt. Memory grows only by about 24 bytes for each key that has changed since the last compaction.
  */
 export async function readSnapshotFacts(file: DiskFile): Promise<SnapshotFacts> {
   const reader = await BboltReader.open(file);
@@ -56,7 +59,7 @@ export async function readSnapshotFacts(file: DiskFile): Promise<SnapshotFacts> 
 }
 
 interface MetaRows {
-  /** Of the last compaction that was asked for, and of the last that was carried out; -1 if there was none. */
+  /** The revisions of the last scheduled compaction and of the last finished one. Each is -1 if there has been none. */
   readonly scheduled: number;
   readonly finished: number;
   readonly storageVersion: string;
@@ -88,7 +91,7 @@ function decodeCounter(bytes: Uint8Array | undefined): number {
   return bytes?.length === 8 ? Number(Buffer.from(bytes).readBigUInt64BE()) : 0;
 }
 
-/** All buckets in order: their hash, and what HashKV needs to know before it begins. */
+/** Reads all buckets in order. It computes their hash, and records the key history that HashKV needs in advance. */
 async function scanBuckets(reader: BboltReader, file: DiskFile, history: KeyHistory) {
   let [statusHash, lastRevision, authRevision] = [0, 0, 0];
   for (const bucket of await reader.buckets()) {
@@ -115,7 +118,8 @@ async function computeHashKv(
 ): Promise<number> {
   const { compactRevision } = history;
   const hasKeysToKeep = compactRevision >= 0 && (await hasLiveKey(reader, file, history));
-  // Rows that a compaction would delete are left out here; with an empty set HashKv does not look for them itself.
+  // The loop below skips the rows that a compaction would delete. With an empty keep set, HashKv does not filter them
+  // itself.
   const hash = new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
   for await (const rows of reader.rows("key")) {
     for (const [key, value] of rows) {
@@ -126,7 +130,7 @@ async function computeHashKv(
   return hash.result().hash;
 }
 
-/** Nearly always the first row tells. */
+/** Checks whether any key exists at the latest revision. The first row nearly always settles this. */
 async function hasLiveKey(reader: BboltReader, file: DiskFile, history: KeyHistory): Promise<boolean> {
   if (history.changed.countLive() > 0) return true;
   for await (const rows of reader.rows("key"))
@@ -135,8 +139,8 @@ async function hasLiveKey(reader: BboltReader, file: DiskFile, history: KeyHisto
 }
 
 /**
- * Which rows up to the compaction are still the newest of their key. Up to the compaction that was carried out, each key
- * has one row at most: so only keys with later rows have to be known.
+ * Tracks which rows up to the compaction revision are still the newest of their key. Up to the last finished
+ * compaction, each key has at most one row, so only keys with later rows need to be tracked.
  */
 class KeyHistory {
   readonly compactRevision: number;
@@ -150,18 +154,24 @@ class KeyHistory {
     this.compactRevision = Math.max(scheduled, finished);
   }
 
-  /** Sees each row of bucket key in order. Without a compaction all rows count, and nothing has to be known. */
+  /**
+   * Records a row of the `key` bucket. Call it for each row in order. If there has been no compaction, all rows count
+   * and nothing needs to be tracked.
+   */
   record(revision: RevisionKey, value: Uint8Array): void {
     if (this.compactRevision < 0 || revision.main <= this.#finished) return;
     this.changed.set(userKey(this.#file, value), revision);
   }
 
-  /** Whether the row stays at a compaction to the end. Rows after the present one are not asked about. */
+  /**
+   * Checks whether a row counts toward HashKV. A row up to the compaction revision counts only if it would survive a
+   * compaction at the latest revision. Callers never pass a row that is newer than the latest revision.
+   */
   isKept(revision: RevisionKey, value: Uint8Array): boolean {
     return revision.main > this.compactRevision || this.isLive(revision, value);
   }
 
-  /** Whether the row is the newest of its key and no deletion. */
+  /** Checks whether the row is the newest of its key and is not a deletion. */
   isLive({ main, sub, isTombstone }: RevisionKey, value: Uint8Array): boolean {
     if (isTombstone) return false;
     const newest = this.changed.get(userKey(this.#file, value));

@@ -1,12 +1,12 @@
 import { createHash, type Hash } from "node:crypto";
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 
-/** Pieces come in 32 KiB or so; they are written together. */
+/** Chunks arrive in sizes of about 32 KiB, and are batched into writes of this size. */
 const WRITE_BYTES = 1024 * 1024;
 
 /**
- * Writes a stream to a fresh file. A snapshot is spooled before it goes to the store: so the member is done with it
- * however slow the store is, a part can be sent twice, and nothing that is damaged ever gets there.
+ * Writes a stream to a new file and computes its SHA-256. A snapshot is spooled before it is uploaded, so that a slow
+ * store does not keep the member busy, a part can be resent, and a corrupt snapshot never reaches the store.
  */
 export async function spool(
   disk: Disk,
@@ -18,7 +18,9 @@ export async function spool(
   return { ...written, sha256: hash.digest("hex") };
 }
 
-/** Writes a stream to a fresh file, and adds it to `hash` if there is one. The next pieces are produced during each write. */
+/**
+ * Writes a stream to a new file, and adds it to `hash` if one is given. The next chunks are produced during each write.
+ */
 export async function writeChunks(
   disk: Disk,
   path: string,
@@ -55,18 +57,21 @@ export async function writeChunks(
   }
 }
 
-/** A file that was written; whoever has it closes it. */
+/** A file that has been written and is still open. The caller must close it. */
 export interface SpooledFile {
   readonly file: DiskFile;
   readonly sizeBytes: number;
   readonly sha256: string;
 }
 
-/** Spools a database as a member sends it: followed by its SHA-256. One pass gives that hash and the file's. */
+/**
+ * Spools a database in the format that a member sends, which appends the database's SHA-256. One pass computes both
+ * that hash and the file's.
+ */
 export function spoolDatabase(disk: Disk, path: string, chunks: AsyncIterable<Uint8Array>): Promise<SpooledFile> {
   const hash = createHash("sha256");
   async function* withTrailer(): AsyncGenerator<Uint8Array> {
-    // The source reuses a piece's memory.
+    // Copy each chunk, because the source reuses its memory.
     for await (const chunk of chunks) yield Buffer.from(chunk);
     yield hash.copy().digest();
   }

@@ -12,10 +12,10 @@ import type { JobDependencies } from "../job/job-dependencies.ts";
 import type { SnapshotFacts } from "./snapshot-facts.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
-/** It has to fit into a container's last words, with the rest of the manifest. */
+/** The description of a log problem must fit into the termination message, along with the rest of the manifest. */
 const MAX_LOG_PROBLEM_LENGTH = 300;
 
-/** A snapshot in a file that was checked, and where it came from. */
+/** A checked snapshot file, and its origin. */
 export interface FetchedSnapshot {
   readonly source: Pick<SnapshotSource, "endpoint" | "memberId" | "clusterId" | "serverVersion" | "etcdVersion"> &
     Pick<Manifest, "logTrouble" | "note"> & { readonly clusterUid?: string };
@@ -25,8 +25,9 @@ export interface FetchedSnapshot {
 }
 
 /**
- * Makes a snapshot of the volume of a member that does not run, and writes nothing to it. Whatever goes wrong is the volume's
- * fault, and a recovery goes on without it. It waits for a pod without room, and for data of a newer release.
+ * Creates a snapshot from the volume of a stopped member, without writing to the volume. A failure is attributed to the
+ * volume, and a recovery continues without that volume. There are two exceptions, for which a recovery waits: the pod's
+ * disk is full, or a newer release wrote the data.
  */
 export async function volumeSnapshot(
   root: string,

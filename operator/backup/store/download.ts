@@ -1,11 +1,14 @@
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 
-/** Together the memory that a download takes: 32 MiB. */
+/** Together, these limit a download's memory to 32 MiB. */
 const RANGE_BYTES = 8 * 1024 * 1024;
 const RANGES_IN_FLIGHT = 4;
 
-/** Fetches an object into a fresh file, some ranges at a time; a range whose connection is cut is asked for again. */
+/**
+ * Downloads an object into a new file, several ranges at a time. The store requests a range again if its connection is
+ * closed.
+ */
 export async function download(
   store: ObjectStore,
   { key, size }: StoredObject,

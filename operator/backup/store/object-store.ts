@@ -1,11 +1,12 @@
 /**
- * Why a store did not do what it was asked. `Unavailable` may pass, all others stay until somebody changes something.
- * `Invalid` is a store that is described wrongly: no such bucket, another region, a certificate that nobody signed.
+ * The reason why a store request failed. `Unavailable` may be transient. All other faults persist until a user changes
+ * something. `Invalid` means that the store is misconfigured, for example with a missing bucket, the wrong region or an
+ * untrusted certificate.
  */
 export type StoreFault =
   "NotFound" | "AlreadyExists" | "Archived" | "AccessDenied" | "Unavailable" | "NoSpace" | "Invalid" | "Unexpected";
 
-/** A store's failure; the message is a sentence for a condition, and says what to do. */
+/** A failure of a store. The message is written for use in a condition, and includes the remedy. */
 export class StoreError extends Error {
   override readonly name = "StoreError";
   readonly fault: StoreFault;
@@ -16,14 +17,16 @@ export class StoreError extends Error {
   }
 }
 
-/** Bytes that can be read again from any place: a part whose connection was cut is sent once more. */
+/**
+ * A source of bytes that can be reread from any position, so that a part can be resent after its connection is closed.
+ */
 export interface ObjectSource {
   readonly size: number;
-  /** Exactly these bytes; a view on `into`, which has room for them. */
+  /** Reads exactly `length` bytes. Returns a view of `into`, which must be large enough for them. */
   read(position: number, length: number, into: Uint8Array): Promise<Uint8Array>;
 }
 
-/** An object that is there. */
+/** An object that exists in a store. */
 export interface StoredObject {
   readonly key: string;
   readonly size: number;
@@ -38,26 +41,29 @@ export interface ListedObject extends StoredObject {
 }
 
 /**
- * A place for large objects under keys with slashes. Memory is bounded whatever the size of an object: it is sent from a
- * source and read in ranges. Failures are StoreErrors.
+ * A store for large objects, with slash-separated keys. Memory use is bounded for any object size, because objects are
+ * sent from a source and read in ranges. Its methods throw StoreErrors.
  */
 export interface ObjectStore {
-  /** For sentences: "bucket backups at https://s3.example.com". */
+  /** A description for messages, such as "bucket backups at https://s3.example.com". */
   readonly description: string;
-  /** Puts a whole object, or nothing. Never overwrites: `AlreadyExists`. Says in how many parts it was sent. */
+  /**
+   * Stores an object atomically, and returns the number of parts in which it was sent. It never overwrites an object,
+   * and throws `AlreadyExists` instead.
+   */
   put(key: string, source: ObjectSource): Promise<{ readonly parts: number }>;
-  /** Exactly these bytes of an object; `NotFound` if there is none. */
+  /** Reads exactly this range of an object. Throws `NotFound` if the object does not exist. */
   read(key: string, position: number, length: number): Promise<Uint8Array>;
-  /** Undefined if there is none. */
+  /** Looks up an object. Returns undefined if it does not exist. */
   head(key: string): Promise<StoredObject | undefined>;
-  /** All objects whose key begins with that. */
+  /** Lists all objects whose key begins with `prefix`. */
   list(prefix: string): AsyncIterable<ListedObject>;
-  /** Nothing happens if there is none. */
+  /** Deletes an object. Does nothing if it does not exist. */
   delete(key: string): Promise<void>;
   close(): void;
 }
 
-/** The bytes of something small as a source. */
+/** Wraps a small in-memory buffer as an ObjectSource. */
 export function bytesSource(bytes: Uint8Array): ObjectSource {
   return {
     size: bytes.length,

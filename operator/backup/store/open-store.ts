@@ -10,28 +10,31 @@ import type { S3Options } from "./s3/s3-store.ts";
 import type { StoreNetwork } from "./store-agents.ts";
 import { VolumeStore } from "./volume-store.ts";
 
-/** How a command is told about its store. */
+/** The flags that configure a command's store. */
 export interface StoreFlags extends AzureFlags {
   /** `s3://bucket/prefix`, `az://container/prefix` or `file:///folder`. */
   readonly store: string;
   readonly s3Endpoint?: string | undefined;
   readonly s3Region?: string | undefined;
   readonly s3ForcePathStyle?: boolean | undefined;
-  /** Who gives keys for the token in the file beside it. */
+  /** The STS server that issues credentials in exchange for the token in `s3TokenFile`. */
   readonly s3StsEndpoint?: string | undefined;
   readonly s3TokenFile?: string | undefined;
-  /** Certificates in PEM, one of which has signed the endpoint's; the well-known authorities if undefined. */
+  /** The file with the PEM CA certificates that verify the endpoint. Defaults to the well-known CAs. */
   readonly s3CaFile?: string | undefined;
-  /** Where the keys of the bucket are, each in a file of its own; the SDK looks for others if undefined. */
+  /** The folder with the bucket's access keys, one per file. If undefined, other sources of credentials are used. */
   readonly s3CredentialsFolder?: string | undefined;
   readonly s3Proxy?: string | undefined;
   readonly s3NoProxy?: string | undefined;
   readonly s3ProxyCredentialsFolder?: string | undefined;
-  /** With the keys that what is stored is encrypted with; not encrypted if undefined. */
+  /** The file with the keys that encrypt stored objects. If undefined, objects are not encrypted. */
   readonly encryptionKeyFile?: string | undefined;
 }
 
-/** The store that a command works on. Keys are below the prefix. Throws a JobError for what cannot be one. */
+/**
+ * Opens the store that the flags describe. Keys are relative to its prefix. Throws a JobError if the flags do not
+ * describe a valid store.
+ */
 export async function openStore(flags: StoreFlags, dependencies: JobDependencies): Promise<ObjectStore> {
   const [, folder] = /^file:\/\/(\/.*)$/.exec(flags.store) ?? [];
   if (folder !== undefined) return new VolumeStore(dependencies.disk, folder);
@@ -51,7 +54,7 @@ async function openS3Store(bucket: string, flags: StoreFlags, dependencies: JobD
   const ca = s3CaFile === undefined ? undefined : await readMountedCA(dependencies, "s3", s3CaFile);
   const proxy = { url: flags.s3Proxy, noProxy: flags.s3NoProxy, folder: flags.s3ProxyCredentialsFolder };
   const network = { ca, proxy: await readMountedProxy(dependencies, "s3", proxy) };
-  // The SDK takes longer to load than a small backup to store.
+  // Load the SDK on demand, because loading it takes longer than storing a small backup.
   const { S3Store } = await import("./s3/s3-store.ts");
   return new S3Store(
     {
@@ -66,7 +69,7 @@ async function openS3Store(bucket: string, flags: StoreFlags, dependencies: JobD
   );
 }
 
-/** Undefined if the SDK is to find them. */
+/** Returns the credentials that the flags specify, or undefined to let the SDK find its own. */
 async function resolveS3Credentials(
   { s3CredentialsFolder, s3StsEndpoint, s3TokenFile }: StoreFlags,
   network: StoreNetwork,
@@ -78,7 +81,7 @@ async function resolveS3Credentials(
   return tokenCredentials(dependencies.disk, { stsEndpoint: s3StsEndpoint, tokenFile: s3TokenFile, ...network });
 }
 
-/** Where an object is, for people and other tools: `s3://bucket/prefix/key` or `file:///folder/key`. */
+/** Returns an object's URI for users and other tools, such as `s3://bucket/prefix/key` or `file:///folder/key`. */
 export function objectUri({ store }: StoreFlags, key: string): string {
   return `${store.replace(/(?<!\/)\/+$/, "")}/${key}`;
 }

@@ -1,6 +1,6 @@
 import type { ObjectSource, ListedObject, ObjectStore, StoredObject } from "./object-store.ts";
 
-/** A part of a store: all keys begin with the prefix, which nobody sees. */
+/** A view of the objects below a prefix in another store. Callers use keys without the prefix. */
 export class PrefixedStore implements ObjectStore {
   readonly description: string;
   readonly #store: ObjectStore;

@@ -1,9 +1,9 @@
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 
-/** How connections to a store and to its STS server are made. */
+/** The network settings for connections to a store and to its STS server. */
 export interface StoreNetwork {
-  /** Certificates in PEM, one of which has signed the server's; the well-known authorities if undefined. */
+  /** The PEM CA certificates that verify the server. Defaults to the well-known CAs. */
   readonly ca?: string | undefined;
   readonly proxy?: StoreProxy | undefined;
 }
@@ -15,7 +15,10 @@ export interface StoreProxy {
   readonly noProxy: string;
 }
 
-/** Agents for the SDK. They are instances, because the SDK drops the options of its own agents for large uploads. */
+/**
+ * Creates the HTTP agents for the SDK. They are passed as instances, because the SDK drops the options of its own
+ * agents for large uploads.
+ */
 export function storeAgents(
   { ca, proxy }: StoreNetwork,
   idleTimeoutMs?: number,

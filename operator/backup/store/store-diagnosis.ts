@@ -2,12 +2,12 @@ import { StoreError, type StoreFault } from "./object-store.ts";
 
 /** The request that failed. */
 export interface StoreRequest {
-  /** "bucket backups at https://s3.example.com". */
+  /** The store's description, such as "bucket backups at https://s3.example.com". */
   readonly description: string;
   readonly operation: string;
 }
 
-/** What a failure means, and what the user can do about it. */
+/** The classification of a failure, and the remedy for the user. */
 export interface Diagnosis {
   readonly fault: StoreFault;
   readonly advice: string;
@@ -25,7 +25,7 @@ const CERTIFICATE: Diagnosis = {
   advice: "set the store's caCertificateRef to the CA that signed the server's certificate",
 };
 
-/** Diagnoses by Node's error codes, for the store that this field of the spec describes. */
+/** Returns the diagnoses for Node's error codes. `field` is the field of the spec that describes the store. */
 export function networkDiagnoses(field: "s3" | "azure"): Readonly<Record<string, Diagnosis>> {
   return {
     ERR_INVALID_URL: ENDPOINT,
@@ -57,7 +57,7 @@ export function networkDiagnoses(field: "s3" | "azure"): Readonly<Record<string,
   };
 }
 
-/** The error for a failed request. `why` is the server's or the system's own account. */
+/** Returns the error for a failed request. `reason` is the explanation from the server or the operating system. */
 export function failedRequest(
   { description, operation }: StoreRequest,
   reason: string,
@@ -67,12 +67,12 @@ export function failedRequest(
   return new StoreError(fault, `${description}: ${operation} failed (${reason}); ${advice}`, { cause });
 }
 
-/** The error for an upload whose key is taken. */
+/** Returns the error for an upload whose key already exists. */
 export function alreadyExists(description: string, key: string): StoreError {
   return new StoreError(ALREADY_EXISTS.fault, `${description}: ${key} already exists; ${ALREADY_EXISTS.advice}`);
 }
 
-/** Returns the bytes of a ranged read, and throws if the server sent another amount. */
+/** Returns the bytes of a ranged read. Throws if the server sent a different number of bytes. */
 export function requireExactLength(request: StoreRequest, bytes: Uint8Array, length: number): Uint8Array {
   if (bytes.length === length) return bytes;
   throw failedRequest(request, `received ${String(bytes.length)} of ${String(length)} bytes`, RETRY);

@@ -1,20 +1,20 @@
 import { StoreError } from "./object-store.ts";
 
-/** How often one request to a store is made, the first time included. */
+/** The maximum number of attempts for one store request, including the first. */
 const MAX_ATTEMPTS = 6;
 const FIRST_PAUSE_MS = 250;
 const MAX_PAUSE_MS = 8000;
 
-/** What retries need of the world. */
+/** The dependencies of `withRetries`. */
 export interface RetryDependencies {
   readonly pause: (ms: number) => Promise<void>;
-  /** A line for whoever reads the log of the Job. */
+  /** Writes a line to the Job's log. */
   readonly log: (line: string) => void;
 }
 
 /**
- * Makes a request again while the store is unavailable, with growing pauses: about 12 s in all. What makes its effect
- * uncertain the second time, such as the end of an upload, learns from `attempt` that there was a first.
+ * Retries a request while the store is unavailable, with exponential backoff. The pauses add up to about 8 s. A request
+ * that is not idempotent, such as completing an upload, can use `attempt` to detect that it is a retry.
  */
 export async function withRetries<T>(
   dependencies: RetryDependencies,

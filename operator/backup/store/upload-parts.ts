@@ -1,7 +1,10 @@
 import type { ObjectSource } from "./object-store.ts";
 
 const MEBIBYTE = 1024 * 1024;
-/** S3 refuses smaller parts, except for the last one, and more parts than this. Azure's limits are wider. */
+/**
+ * S3 rejects smaller parts, except for the last one, and uploads with more parts than this. Azure's limits are less
+ * strict.
+ */
 const MIN_PART_BYTES = 5 * MEBIBYTE;
 const MAX_PARTS = 10_000;
 /** Together they limit an upload's memory to 32 MiB. */
@@ -16,10 +19,10 @@ export interface PartLimits {
 
 /** One part of an object. */
 export interface Part {
-  /** Counted from 1. */
+  /** The part number, starting at 1. */
   readonly number: number;
   readonly body: Uint8Array;
-  /** For messages: "sending part 2 of 5". */
+  /** A description for messages, such as "sending part 2 of 5". */
   readonly operation: string;
 }
 
@@ -69,7 +72,7 @@ export class UploadParts {
   }
 }
 
-/** Returns the wanted part size, or a larger one if S3's limits require it. */
+/** Returns the desired part size, or a larger one if S3's limits require it. */
 export function partBytesFor(objectBytes: number, desiredBytes: number): number {
   const neededBytes = Math.ceil(objectBytes / MAX_PARTS / MEBIBYTE) * MEBIBYTE;
   return Math.max(desiredBytes, neededBytes, MIN_PART_BYTES);

@@ -13,12 +13,15 @@ import {
   type StoredObject,
 } from "./object-store.ts";
 
-/** Bytes in memory while an object is written. */
+/** The size of the buffer that is used to write an object. */
 const COPY_BYTES = 4 * 1024 * 1024;
-/** An object on its way has this at the end of its name; whoever lists does not see it. */
+/** The suffix of an object's file while it is being written. Listings omit such files. */
 const PARTIAL_SUFFIX = ".part";
 
-/** A folder on a mounted volume. An object appears by one rename after all of it is on disk. */
+/**
+ * An object store in a folder on a mounted volume. An object becomes visible through a single rename, after all of it
+ * is on disk.
+ */
 export class VolumeStore implements ObjectStore {
   readonly description: string;
   readonly #disk: Disk;
@@ -33,7 +36,7 @@ export class VolumeStore implements ObjectStore {
   async put(key: string, source: ObjectSource): Promise<{ readonly parts: number }> {
     const path = this.#path(key);
     await this.#withStoreErrors(`writing ${key}`, async () => {
-      // A folder that is not there is no empty store: the volume is not mounted, and the backup would go with the pod.
+      // Fail if the root folder is missing. The volume is then not mounted, and the backup would be lost with the pod.
       await this.#disk.list(this.#root);
       if (await this.#disk.exists(path)) {
         const advice = "backups are never overwritten: give the new backup another name";
@@ -125,7 +128,7 @@ export class VolumeStore implements ObjectStore {
     const keys: string[] = [];
     const names = (await this.#disk.exists(folderPath)) ? await this.#disk.list(folderPath) : [];
     for (const name of names) {
-      // What a file system check may have left on a volume is not ours to see.
+      // Skip this folder, because the files that a file system check leaves there are not part of the store.
       if (folderPath === this.#root && name === "lost+found") continue;
       const key = folder === "" ? name : `${folder}/${name}`;
       try {
@@ -138,7 +141,10 @@ export class VolumeStore implements ObjectStore {
     return keys;
   }
 
-  /** Keys are ours and never lead out of the folder; one that a person typed may. */
+  /**
+   * Returns the path for a key, and rejects a key that could lead outside the folder. Generated keys never do, but a
+   * key that a user typed might.
+   */
   #path(key: string): string {
     const segments = key.split("/");
     if (segments.some((segment) => segment === "" || segment === "." || segment === "..")) {

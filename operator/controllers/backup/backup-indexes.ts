@@ -11,30 +11,30 @@ import { LABELS } from "../../types/names.ts";
  * in this file let controllers find the backups, schedules, restores and Jobs that relate to an object.
  */
 export const BY_CLUSTER_REF = "clusterRef";
-/** The index of what belongs to a backup, or restores it, by `namespace/name` of the backup. */
+/** The index of the objects that belong to a backup or restore it, keyed by the backup's `namespace/name`. */
 export const BY_BACKUP = "backup";
-/** The index of what a schedule has made, by `namespace/name` of the schedule. */
+/** The index of the backups that a schedule has created, keyed by the schedule's `namespace/name`. */
 export const BY_SCHEDULE = "schedule";
-/** The index of what names a store in its spec, by `namespace/name` of the store. */
+/** The index of the resources whose spec names a store, keyed by the store's `namespace/name`. */
 export const BY_STORE = "store";
 
-/** How the Jobs of backups and their pods are found. */
+/** The indexes for backup Jobs and their pods. */
 export const JOB_INDEXES = { [BY_BACKUP]: byLabel(LABELS.backup) };
 
-/** How backups are found. */
+/** The indexes for EtcdBackups. */
 export const BACKUP_INDEXES = {
   [BY_CLUSTER_REF]: byName<EtcdBackup>(({ spec }) => spec.clusterRef.name),
   [BY_STORE]: byName<EtcdBackup>(({ spec }) => spec.storeRef.name),
   [BY_SCHEDULE]: byLabel(LABELS.schedule),
 };
 
-/** How schedules are found. */
+/** The indexes for EtcdBackupSchedules. */
 export const SCHEDULE_INDEXES = {
   [BY_CLUSTER_REF]: byName<EtcdBackupSchedule>(({ spec }) => spec.clusterRef.name),
   [BY_STORE]: byName<EtcdBackupSchedule>(({ spec }) => spec.storeRef.name),
 };
 
-/** How restores are found. */
+/** The indexes for EtcdRestores. */
 export const RESTORE_INDEXES = {
   [BY_CLUSTER_REF]: byName<EtcdRestore>(({ spec }) => spec.clusterName),
   [BY_BACKUP]: byName<EtcdRestore>(({ spec }) => spec.source.backupRef?.name),

@@ -14,13 +14,16 @@ import type { StoredPod } from "../cluster/cluster-objects.ts";
 type ContainerState = NonNullable<NonNullable<StoredPod["status"]>["containerStatuses"]>[number]["state"];
 export type StoredJob = NonNullable<(typeof jobKind)["objects"]>;
 
-/** A Job's end and the last words of its pods come by different watches: so long the words are waited for. */
+/**
+ * How long to wait for a pod's termination message after its Job has finished. The two arrive through different
+ * watches.
+ */
 const TERMINATION_MESSAGE_WAIT_MS = 10_000;
-/** A pod that has not begun after this time (no node, no image, no Secret) is not waited for any longer. */
+/** How long to wait for a pod to start. It may lack a node, an image or a Secret. */
 const START_TIMEOUT_MS = 1_800_000;
-/** What a command ends with that does not know its flags; it leaves no result. */
+/** The exit code of a command that does not recognize its flags. It writes no result. */
 const EXIT_USAGE = 2;
-/** What pods say while nothing is the matter with them. */
+/** The waiting reasons of a container that is starting normally. */
 const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
 /** The name of the operator's own container in each kind of Job. A service mesh may inject others, in any position. */
 const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typeof RESTORE_COMPONENT, true>> = {
@@ -31,7 +34,7 @@ const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typ
   check: true,
   restore: true,
 };
-/** How a ResourceQuota or a LimitRange words its refusal of a pod's requests and limits. */
+/** Matches the error with which a ResourceQuota or a LimitRange rejects a pod's requests and limits. */
 const RESOURCE_REFUSAL =
   /quota: .*\b(cpu|memory|ephemeral-storage)\b|(usage|limit to request ratio) per (Container|Pod)/;
 
@@ -82,7 +85,10 @@ function succeededOutcome(attempts: readonly Attempt[], { sinceMs }: JobConditio
   return result || nowMs - sinceMs >= TERMINATION_MESSAGE_WAIT_MS ? { kind: "Succeeded", result } : { kind: "Running" };
 }
 
-/** Kubernetes neither completes nor retries a Job while a sidecar runs, and it fails a Job whose sidecar fails. */
+/**
+ * Returns the outcome of a Job whose pod has sidecars. Kubernetes neither completes nor retries a Job while a sidecar
+ * runs, and it fails a Job whose sidecar fails.
+ */
 function sidecarOutcome(attempts: readonly Attempt[], nowMs: number): JobOutcome | undefined {
   const done = attempts.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
   const held = attempts.find(({ heldBy }) => heldBy !== undefined);
@@ -140,12 +146,13 @@ function runningOutcome(
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
   }
   const isWorking = attempts.some((attempt) => attempt.isWorking);
-  // If every pod has ended, Kubernetes is about to create another, perhaps for an evicted one that is gone.
+  // If every pod has terminated, Kubernetes is about to create another, perhaps to replace an evicted one that is gone.
   const isWaiting = attempts.some((attempt) => attempt.isPending);
   if (hasStarted && !isWorking && (isWaiting || refused) && nowMs - changedMs >= START_TIMEOUT_MS) {
     const timeoutMessage = `no pod of the Job ${metadata.name} has run for ${String(START_TIMEOUT_MS / 60_000)} minutes`;
     const message = problem ? `${timeoutMessage}: ${problem.message}` : timeoutMessage;
-    // Not the reason of a pod that cannot start: that would declare a volume unreachable which an earlier pod reached.
+    // Do not use the reason of a pod that cannot start. It would report a volume as unreachable although an earlier pod
+    // reached it.
     const reason = attempts.findLast((attempt) => attempt.hasStarted)?.problem?.reason ?? "DeadlineExceeded";
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
   }
@@ -167,7 +174,7 @@ interface Attempt {
   readonly changedMs: number;
   readonly hasStarted: boolean;
   readonly isWorking: boolean;
-  /** Whether the work has yet to end. */
+  /** Whether the work has not finished yet. */
   readonly isPending: boolean;
   readonly result: JobResult | undefined;
   readonly problem: JobProblem | undefined;
@@ -208,7 +215,7 @@ function lastChangeMs({ metadata, status }: StoredPod): number {
   );
 }
 
-/** Kubernetes is stopping the whole pod, and the Job will create another. */
+/** Checks whether Kubernetes is stopping the whole pod, in which case the Job will create another. */
 function isDisrupted({ metadata, status }: StoredPod): boolean {
   const isTarget = status?.conditions?.some(
     (condition) => condition.type === "DisruptionTarget" && condition.status === "True",
@@ -220,7 +227,10 @@ function resultProblem({ code, message }: { readonly code: string; readonly mess
   return { reason: code, message };
 }
 
-/** Of the container that does the work. The operator's init containers come first, each until it has succeeded. */
+/**
+ * Returns the state of the container that does the work. Until the operator's init containers have succeeded, returns
+ * that of the first one that has not.
+ */
 function workContainerState({ status }: StoredPod): ContainerState | undefined {
   const unfinished = [FETCH_CONTAINER, ARCHIVE_CONTAINER]
     .map((desired) => status?.initContainerStatuses?.find(({ name }) => name === desired)?.state)
@@ -229,7 +239,7 @@ function workContainerState({ status }: StoredPod): ContainerState | undefined {
   return status?.containerStatuses?.find(({ name }) => Object.hasOwn(WORK_CONTAINERS, name))?.state;
 }
 
-/** What is the matter with a pod that did not say so itself. */
+/** Derives a problem from the status of a pod that has not written a result. */
 function podProblem(pod: StoredPod): JobProblem | undefined {
   const { metadata, status } = pod;
   const { name } = metadata;

@@ -30,7 +30,7 @@ export async function createBackupJob(
     throw new Error(`a Job ${desired.metadata.name} already exists and does not belong to this backup: delete it`);
 }
 
-/** Deletes a Job of a backup; its pods end first, so that nothing writes any more when it is gone. */
+/** Deletes one of a backup's Jobs. Its pods are deleted first, so that none is still writing once the Job is gone. */
 export async function deleteBackupJob(
   dependencies: ControllerDependencies,
   backup: EtcdBackup,

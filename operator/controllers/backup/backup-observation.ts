@@ -17,7 +17,10 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { observeJob } from "../observe-job.ts";
 import { isOwnerless } from "../own-object.ts";
 
-/** A cluster is down while its volumes are read. Kubernetes takes six minutes to take a volume from a node that is gone. */
+/**
+ * The start timeout of a Job that backs up a volume. The cluster is down meanwhile, but Kubernetes needs six minutes to
+ * detach a volume from a lost node.
+ */
 const VOLUME_START_TIMEOUT_MS = 600_000;
 
 type Caches = Pick<ControllerDependencies, "informers">;
@@ -59,7 +62,7 @@ function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, m
   return { member, claim, hasPod: pods.some((entry) => entry.ordinal === ordinal) };
 }
 
-/** Everything that a decision about the deletion of a backup rests on. */
+/** Builds the observation that `deletionStep` decides on. */
 export async function observeDeletion(
   dependencies: ObserverDependencies,
   backup: EtcdBackup,
@@ -83,7 +86,10 @@ export async function observeDeletion(
   };
 }
 
-/** Kubernetes may have removed its finalizer already. Then only an upload Job without an owner shows it. */
+/**
+ * Checks whether the backup is being deleted with `--cascade=orphan`. Kubernetes may have removed its orphan finalizer
+ * already. In that case, the only evidence is an upload Job without an owner.
+ */
 async function isOrphaning(
   { client, informers }: ObserverDependencies,
   { metadata, spec }: EtcdBackup,
@@ -95,12 +101,15 @@ async function isOrphaning(
   return job !== undefined && isOwnerless(spec.clusterRef.name, job);
 }
 
-/** The store that a backup goes to. */
+/** Returns the EtcdBackupStore that a backup refers to. */
 export function findBackupStore({ informers }: Caches, { metadata, spec }: EtcdBackup): EtcdBackupStore | undefined {
   return informers.stores.get(keyText({ namespace: metadata.namespace, name: spec.storeRef.name }));
 }
 
-/** A Job of this very backup; one of an earlier backup of that name is about to be collected, and none of its. */
+/**
+ * Returns one of the backup's Jobs. It ignores a Job of an earlier backup with the same name, which is about to be
+ * garbage-collected.
+ */
 export function findBackupJob(
   { informers }: Caches,
   backup: EtcdBackup,

@@ -19,7 +19,7 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
   };
   const enqueueDependents = (index: string, key: string): void => {
     for (const backup of informers.backups.byIndex(index, key))
-      // One that has ended depends on nothing any more, but for its deletion.
+      // A finished backup depends on its cluster and store only while it is being deleted.
       if (backupOutcome(backup) === undefined || backup.metadata.deletionTimestamp !== undefined)
         backups.add(keyOf(backup));
     for (const schedule of informers.schedules.byIndex(index, key)) schedules.add(keyOf(schedule));
@@ -42,7 +42,7 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
   informers.schedules.onChange((key) => schedules.add(key));
   informers.schedules.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.restores.onChange((key) => restores.add(key));
-  // A backup that a restore no longer reads may be beyond its schedule's retention.
+  // Once a restore has finished reading a backup, the schedule's retention policy may delete that backup.
   const enqueueSchedules = (store: string): void => {
     for (const schedule of informers.schedules.byIndex(BY_STORE, store)) schedules.add(keyOf(schedule));
   };
@@ -51,7 +51,7 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
     const backup = informers.backups.get(key);
     if (backup) enqueueSchedules(keyText({ namespace: backup.metadata.namespace, name: backup.spec.storeRef.name }));
   });
-  // One in place is the cluster's to do.
+  // The cluster controller executes in-place restores.
   informers.restores.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.clusters.onChange((key) => enqueueDependents(BY_CLUSTER_REF, key));
   informers.stores.onChange((key) => enqueueDependents(BY_STORE, key));

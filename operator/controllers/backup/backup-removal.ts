@@ -37,11 +37,12 @@ async function execute(
       return undefined;
     case "CreateJob":
       try {
-        // One that stored nothing may have the key of an earlier backup of its name, whose snapshot has to stay.
+        // A backup that stored nothing may share its key with an earlier backup of the same name, whose snapshot must
+        // be kept.
         const ownerCheck = backup.status?.sha256 === undefined && { backupUid: backup.metadata.uid };
         await createBackupJob(dependencies, backup, { purpose: "delete", key: step.key, ...ownerCheck });
       } catch (error) {
-        // A namespace that goes takes nothing new, and it does not go before the backup does.
+        // A terminating namespace accepts no new Job, and its own deletion waits for this backup.
         if (!isFault(error, "Forbidden") || !error.message.includes("being terminated")) throw error;
         await removeFinalizer(dependencies, backup, "the namespace is being deleted, so no Job can be created");
       }

@@ -7,7 +7,7 @@ import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { BY_CLUSTER_REF } from "./backup-indexes.ts";
 
-/** The values of the metrics about a cluster's backups, archive and rehearsals. */
+/** Computes the values of the metrics about a cluster's backups, archive and rehearsals. */
 export function backupSample(
   lastBackup: LastBackup | undefined,
   schedules: readonly EtcdBackupSchedule[],
@@ -30,7 +30,10 @@ export function backupSample(
   };
 }
 
-/** One sample for each name under which schedules back up an external etcd. An EtcdCluster with that name keeps its own series. */
+/**
+ * Returns one sample for each name under which schedules back up an external etcd. An EtcdCluster with that name keeps
+ * its own series.
+ */
 export function externalSamples({ informers }: Pick<ControllerDependencies, "informers">): readonly LabelledSample[] {
   const external = informers.schedules.list().filter(({ spec }) => spec.external);
   const groups = Map.groupBy(external, ({ metadata: { namespace }, spec }) =>

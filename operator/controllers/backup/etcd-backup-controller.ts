@@ -25,7 +25,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { isRefusal } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
 
-/** What a backup waits for usually changes with an event; this is for what does not. */
+/** The polling interval of a waiting backup, for the few changes that cause no watch event. */
 const POLL_MS = 30_000;
 
 /**
@@ -39,7 +39,7 @@ export class EtcdBackupController {
     this.#dependencies = dependencies;
   }
 
-  /** Takes the backup with that key (`namespace/name`) one step further. */
+  /** Advances the backup with this key (`namespace/name`) by one step. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const { client, informers } = this.#dependencies;
     const cached = informers.backups.get(key);
@@ -133,7 +133,7 @@ export class EtcdBackupController {
       } as const;
       await createBackupJob(this.#dependencies, backup, task);
     } catch (error) {
-      // A quota, or an admission policy: a person has to know.
+      // A quota or an admission policy may reject the Job. Report that in the status, because the user has to act.
       if (!isRefusal(error)) throw error;
       const refused = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
       await this.#write(backup, pendingStatus(backup, refused, this.#dependencies.clock.unixMs()));
@@ -147,7 +147,10 @@ export class EtcdBackupController {
     return writeStatus(this.#dependencies, backupKind, backup, status, this.#dependencies.informers.backups);
   }
 
-  /** Whoever follows a recovery looks at the cluster, not at its backups. */
+  /**
+   * Reports an unreadable volume as an event on the cluster. A user who follows a recovery watches the cluster, not its
+   * backups.
+   */
   #reportOnCluster({ metadata: { name, namespace }, spec }: EtcdBackup, cause: string): void {
     const regarding = this.#dependencies.informers.clusters.get(keyText({ namespace, name: spec.clusterRef.name }));
     const note = `the volume of ${spec.member ?? ""} could not be backed up (EtcdBackup ${name}): ${cause}`;

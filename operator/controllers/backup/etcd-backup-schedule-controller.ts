@@ -24,7 +24,7 @@ import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
 
-/** An archiver's state causes no watch event. */
+/** How often the archiver is polled. Changes to its state cause no watch event. */
 const ARCHIVER_POLL_MS = { archiving: 15_000, otherwise: 5000 } as const;
 
 /**
@@ -38,7 +38,7 @@ export class EtcdBackupScheduleController {
     this.#dependencies = dependencies;
   }
 
-  /** Does for the schedule with that key (`namespace/name`) what is due. */
+  /** Performs any due work for the schedule with this key (`namespace/name`). */
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const { informers } = this.#dependencies;
     const schedule = informers.schedules.get(key);
@@ -79,7 +79,7 @@ export class EtcdBackupScheduleController {
     try {
       informers.backups.remember(await client.create(backupKind, desired));
     } catch (error) {
-      // Made before a crash, or by another operator: one is enough.
+      // The backup was created before a crash or by another operator, so use that one.
       if (!isFault(error, "AlreadyExists")) throw error;
       const existing = await client.find(backupKind, { namespace, name });
       if (existing) informers.backups.remember(existing);

@@ -5,7 +5,10 @@ import type { External } from "../../types/backup/external-schema.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { externalSecret } from "../external-secret.ts";
 
-/** The source of a backup with `spec.external`. Its Secrets are read only while its Job is still to be created. */
+/**
+ * Returns the source of a backup with `spec.external`. It reads the Secrets only while the backup's Job has yet to be
+ * created.
+ */
 export async function externalSource(
   dependencies: Pick<ControllerDependencies, "client">,
   { metadata, status }: EtcdBackup,

@@ -19,8 +19,8 @@ import { isRefusal } from "../step-refusal.ts";
 const STATE_TIMEOUT_MS = 3000;
 
 /**
- * Creates, updates or deletes a schedule's archiver, and asks it for its state. Undefined if the schedule has no archive.
- * Deployments have no informer, so an operator without the permission still runs everything else.
+ * Creates, updates or deletes a schedule's archiver, and fetches its state. Returns undefined if the schedule has no
+ * archive. Deployments have no informer, so an operator without permission for them still runs everything else.
  */
 export async function reconcileArchiver(
   dependencies: ControllerDependencies,
@@ -57,7 +57,10 @@ export async function reconcileArchiver(
   }
 }
 
-/** The members are stopped on purpose, so the archiver's failure to read them is no news. */
+/**
+ * Reports the archiver as waiting for a restore. The members are stopped on purpose, so it is expected that it cannot
+ * reach them.
+ */
 function duringRestore(archiver: ObservedArchiver, { cluster }: ArchiverInputs): ObservedArchiver {
   const message = `the data of EtcdCluster ${cluster.metadata.name} are being replaced, and a new archive starts afterwards`;
   const restoring = { reason: "Restoring", message };
@@ -72,7 +75,10 @@ async function removeArchiver({ client }: ControllerDependencies, schedule: Etcd
   if (live) await deleteObject(client, deploymentKind, live, "same-object");
 }
 
-/** The archiver would hold any other volume, and backup Jobs on other nodes would wait for it for ever. */
+/**
+ * Returns a problem if the store uses a PVC that is not ReadWriteMany. The archiver would hold such a volume, and
+ * backup Jobs on other nodes would wait for it forever.
+ */
 async function checkVolumeIsShared(
   { client }: ControllerDependencies,
   { store }: ArchiverInputs,

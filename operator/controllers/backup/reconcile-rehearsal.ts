@@ -27,11 +27,11 @@ import { findBackupStore } from "./backup-observation.ts";
 import { findRehearsalJob } from "./schedule-observation.ts";
 import { scheduleTimes } from "./schedule-times.ts";
 
-/** A Job's progress does not queue its schedule. */
+/** How often a rehearsal's Job is polled. Changes to the Job do not queue its schedule. */
 const JOB_POLL_MS = 3000;
 const OBSTACLE_POLL_MS = 30_000;
 
-/** What to write into the status, and when to reconcile again. */
+/** The report for the schedule's status, and the delay before the next reconcile. */
 export interface RehearsalResult {
   readonly report?: RehearsalReport;
   readonly requeueAfterMs: number;
@@ -131,7 +131,10 @@ async function startRehearsal(
   }
 }
 
-/** The cluster whose image and resources the member gets. The backup of an external etcd is rehearsed with the defaults. */
+/**
+ * Returns the cluster whose image and resources the rehearsal's member uses. A backup of an external etcd is rehearsed
+ * with the defaults.
+ */
 function rehearsedCluster(
   { informers }: ControllerDependencies,
   { metadata, spec }: EtcdBackupSchedule,

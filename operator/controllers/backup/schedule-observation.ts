@@ -16,7 +16,7 @@ import { scheduleTimes } from "./schedule-times.ts";
 export function observeSchedule(dependencies: ControllerDependencies, schedule: EtcdBackupSchedule): ObservedSchedule {
   const { informers, clock } = dependencies;
   const nowMs = clock.unixMs();
-  // Those of another cluster are of the time before somebody changed the schedule, and none of its business now.
+  // Ignore the backups of other clusters, which date from before the schedule's `clusterRef` was changed.
   const backups = informers.backups
     .byIndex(BY_SCHEDULE, keyOf(schedule))
     .filter(({ spec }) => spec.clusterRef.name === schedule.spec.clusterRef.name)
@@ -77,7 +77,7 @@ export function withStartedWork(
   };
 }
 
-/** The Job of a schedule's rehearsal, if it has one. */
+/** Returns the Job of a schedule's rehearsal, if there is one. */
 export function findRehearsalJob(
   { informers }: ControllerDependencies,
   schedule: EtcdBackupSchedule,
@@ -97,7 +97,7 @@ function computeTimes(
   const nextMs = status?.nextScheduleTime === undefined ? undefined : Date.parse(status.nextScheduleTime);
   const times = scheduleTimes(spec, scheduleCursorMs({ nowMs, createdMs, seen, nextMs }), nowMs);
   if (times.kind === "Invalid" || !isImmediate) return times;
-  // Named by when the schedule was made: whoever sees it first, it is one backup.
+  // The immediate backup is named after the schedule's creation time, so every reconcile arrives at the same backup.
   return { ...times, dueMs: [createdMs, ...times.dueMs] };
 }
 
@@ -117,7 +117,10 @@ function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
   return Number.isNaN(time) ? [] : [time];
 }
 
-/** A rebuild from the archive may start from any backup of its cluster in these stores. */
+/**
+ * Returns the stores in which a rebuild from the archive is in progress. It may start from any backup of its cluster in
+ * that store.
+ */
 function storesUsedByRebuilds(
   { informers }: ControllerDependencies,
   { metadata, spec }: EtcdBackupSchedule,
@@ -141,7 +144,7 @@ function snapshotsInUse({ informers }: ControllerDependencies, backups: readonly
   return new Map([...stores].map((store) => [store, new Set(keysIn(store))]));
 }
 
-/** A restore reads it until it is over. */
+/** Checks whether an unfinished restore reads this backup. */
 function isInUse({ informers }: ControllerDependencies, backup: EtcdBackup, restoring: SnapshotsInUse): boolean {
   const key = backup.status?.key;
   if (key !== undefined && restoring.get(storeKey(backup))?.has(key) === true) return true;

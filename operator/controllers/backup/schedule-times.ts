@@ -1,10 +1,10 @@
 import { Cron } from "croner";
 import type { ScheduleTimes } from "../../plan/backup/observed-schedule.ts";
 
-/** Times of one look; a schedule that was left alone for longer has the newest of them. */
+/** The maximum number of due times in one reconcile. If a schedule has missed more, only the newest are returned. */
 const MAX_DUE_TIMES = 100;
 
-/** When a schedule is due. */
+/** A cron expression and its time zone. */
 export interface ScheduleSpec {
   readonly schedule: string;
   readonly timeZone: string;
@@ -19,7 +19,7 @@ export function scheduleTimes(spec: ScheduleSpec, fromMs: number, nowMs: number)
   if (!isTimeZone(timeZone))
     return invalid(`unknown time zone "${timeZone}": set spec.timeZone to an IANA name such as Europe/Berlin`);
   try {
-    // Sloppy: 5/10 means 5-59/10, as it does for CronJobs.
+    // With `sloppyRanges`, 5/10 means 5-59/10, as it does for CronJobs.
     const cron = new Cron(schedule, { timezone: timeZone, mode: "5-part", sloppyRanges: true, paused: true });
     const next = cron.nextRun(new Date(nowMs));
     if (!next) return invalid(`spec.schedule "${schedule}" never matches: no such date exists`);

@@ -42,14 +42,14 @@ export function desiredClaimRecords(
     .map((claim) => ({ kind: "ClaimRecord", name: claim.metadata.name, patch: recordPatch(record, claim) }));
 }
 
-/** The record on the claims that `spec.bootstrap.adopt` names, including those that are adopted already. */
+/** Reads the record on the claims that `spec.bootstrap.adopt` names, including those that are already adopted. */
 export function adoptedRecord({ metadata, spec }: EtcdCluster, objects: Claims): ClaimRecord {
   return readRecord(claimsOwnedBy(objects, [metadata.uid, spec.bootstrap?.adopt]));
 }
 
 /**
- * What an adoption changes for clients. The claims can tell only until they are adopted, so the notice then stays as it is
- * until `spec.bootstrap.adopt` is removed.
+ * Returns a notice of what an adoption changes for clients. It can be derived from the claims only until they are
+ * adopted. After that, the notice stays unchanged until `spec.bootstrap.adopt` is removed.
  */
 export function adoptionNotice(dependencies: Caches, cluster: EtcdCluster, objects: Claims): string | undefined {
   const { metadata, spec, status } = cluster;
@@ -77,7 +77,10 @@ function claimsOwnedBy({ claims }: Claims, clusterUids: readonly (string | undef
     .filter(({ metadata }) => clusterUids.includes(metadata.labels?.[LABELS.clusterUid] ?? ""));
 }
 
-/** A restore counts as soon as its data have replaced the former ones for good, even while members still join. */
+/**
+ * Returns the names of the finished in-place restores. A restore counts as soon as it has permanently replaced the
+ * former data, even while members are still joining.
+ */
 function finishedRestores({ informers }: Caches, cluster: EtcdCluster): readonly string[] {
   const { uid } = cluster.metadata;
   return informers.restores.byIndex(BY_CLUSTER_REF, keyOf(cluster)).flatMap(({ metadata, spec, status }) => {

@@ -15,7 +15,7 @@ export function clusterClients(
   return tls ? members.withTls(tls) : members;
 }
 
-/** The way to the peer ports of a cluster's members. */
+/** Returns the function that sends requests to the peer ports of a cluster's members. */
 export function clusterPeers(
   { requestPeer, informers }: Pick<ControllerDependencies, "requestPeer" | "informers">,
   cluster: EtcdCluster,
@@ -23,7 +23,10 @@ export function clusterPeers(
   return withPeerTls(requestPeer, operatorIdentity({ informers }, cluster));
 }
 
-/** One for each state of a Secret, which the caches hold: whoever connects with it keeps what was made of it. */
+/**
+ * Caches one identity for each version of a Secret in the informer. Clients reuse the TLS state that they have built
+ * from an identity.
+ */
 const identities = new WeakMap<StoredSecret, MemberTls | undefined>();
 
 function operatorIdentity(
@@ -43,7 +46,7 @@ function parseIdentity({ metadata, data }: StoredSecret, cluster: EtcdCluster): 
     ca: Buffer.from(ca),
     cert: Buffer.from(cert),
     key: Buffer.from(key),
-    // The operator calls members by their addresses.
+    // The operator connects to members by IP address, so it verifies their certificates against the Service's name.
     serverName: clientServiceName(cluster.metadata.name),
   };
 }

@@ -32,7 +32,7 @@ export interface ClusterObjects {
   readonly claims: readonly { readonly ordinal: number; readonly claim: StoredClaim }[];
 }
 
-/** A pod as the plan sees it, but for what its process says. */
+/** The observation of a pod, without the state of its process. */
 export type PodObject = Omit<Pod, "process">;
 
 /** Reads a cluster's StatefulSet, member pods and claims from the informer caches. */
@@ -44,7 +44,7 @@ export function clusterObjects({ statefulSets, pods, claims }: Informers, cluste
     statefulSet: ownObject(cluster, set),
     pods: pods
       .byIndex(BY_CLUSTER, key)
-      // The pods of Jobs belong to the cluster, too, and may have the name of a member.
+      // The pods of Jobs also carry the cluster's label, and may have the name of a member.
       .filter(({ metadata }) => metadata.labels?.[LABELS.component] === MEMBER_COMPONENT)
       .flatMap((pod) => withOrdinal(ordinalOfPod(name, pod.metadata.name), (ordinal) => ({ ordinal, pod })))
       .toSorted((a, b) => a.ordinal - b.ordinal),
@@ -59,7 +59,7 @@ function withOrdinal<T>(ordinal: number | undefined, make: (ordinal: number) => 
   return ordinal === undefined ? [] : [make(ordinal)];
 }
 
-/** The StatefulSet as the plan sees it. */
+/** Converts a StatefulSet into its observation for the planner. */
 export function observedStatefulSet(
   set: StoredStatefulSet | undefined,
   cluster: EtcdCluster,
@@ -83,7 +83,7 @@ function isOrphaning(set: StoredStatefulSet | undefined): boolean {
   return set?.metadata.deletionTimestamp !== undefined && set.metadata.finalizers?.includes(FINALIZERS.orphan) === true;
 }
 
-/** A pod as the plan sees it. */
+/** Converts a pod into its observation for the planner. */
 export function observedPod(
   ordinal: number,
   pod: StoredPod,
@@ -119,14 +119,17 @@ function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCras
   return { ...(scheduled?.status === "False" && { isUnscheduled: true }), ...(hasCrashed && { hasCrashed }) };
 }
 
-/** The deletion timestamp is the end of the grace period. The kubelet may call the pod ready until then. */
+/**
+ * Returns when the pod's deletion was requested. The deletion timestamp is the end of the grace period, and the kubelet
+ * may report the pod as ready until then.
+ */
 function deletedMs({ metadata: { deletionTimestamp, deletionGracePeriodSeconds = 0 } }: StoredPod): number | undefined {
   return deletionTimestamp === undefined
     ? undefined
     : Date.parse(deletionTimestamp) - deletionGracePeriodSeconds * 1000;
 }
 
-/** A claim as the plan sees it. */
+/** Converts a claim into its observation for the planner. */
 export function observedClaim(ordinal: number, claim: StoredClaim, cluster: EtcdCluster): Claim {
   const { uid, deletionTimestamp, labels, annotations } = claim.metadata;
   const owner = labels?.[LABELS.clusterUid];
@@ -145,7 +148,10 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
   };
 }
 
-/** The size of the smallest volume. A pending claim does not count, because it may be granted more than it requests. */
+/**
+ * Returns the size of the smallest volume. A pending claim does not count, because it may be granted more than it
+ * requests.
+ */
 export function grantedBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): number {
   const sizes = claims.flatMap(({ claim: { spec, status } }) => {
     if (status?.phase === "Pending") return [];
@@ -155,7 +161,10 @@ export function grantedBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjec
   return sizes.length > 0 ? Math.min(...sizes) : (quantityValue(desiredVolumeSize(cluster)) ?? 0);
 }
 
-/** The cache may still show the owner that a pod had before its StatefulSet was replaced. */
+/**
+ * Checks whether another StatefulSet owns the pod. The cache may still show the owner that a pod had before its
+ * StatefulSet was replaced.
+ */
 function belongsToEarlierSet(
   { metadata: { ownerReferences = [] } }: StoredPod,
   set: StoredStatefulSet | undefined,

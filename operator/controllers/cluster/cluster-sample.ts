@@ -3,7 +3,7 @@ import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { backupSample } from "../backup/backup-sample.ts";
 
-/** Converts a cluster's status into the values of its Prometheus metrics. `lookedAtMs` is when it was observed. */
+/** Converts a cluster's status into the values of its Prometheus metrics. `observedAtMs` is when it was observed. */
 export function clusterSample(
   { spec, status }: EtcdCluster,
   observedAtMs: number,

@@ -29,7 +29,7 @@ import { selectsServing, desiredServingLabels } from "./serving-labels.ts";
 export interface DesiredInputs {
   readonly change: TemplateChange | undefined;
   readonly minAvailable: number | undefined;
-  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
+  /** Whether the members get a NetworkPolicy if the spec leaves that unset. */
   readonly isRestricted: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
   readonly outside: readonly ExternalAddress[];

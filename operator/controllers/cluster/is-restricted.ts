@@ -7,10 +7,9 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { hasObject } from "./object-names.ts";
 
 /**
- * Whether a cluster's members get a NetworkPolicy by default, when the spec does not say. New clusters do, and a
- * cluster that has had a policy keeps it. Other clusters do not, so that an operator upgrade cuts off none of their
- * clients. An existing policy counts as well as `status.restricted`, because an older release may have dropped that
- * field.
+ * Checks whether a cluster's members get a NetworkPolicy if the spec leaves that unset. New clusters do, and a cluster
+ * that has had a policy keeps it. Other clusters do not, so that an operator upgrade cuts off none of their clients. An
+ * existing policy counts as well as `status.restricted`, because an older release may have dropped that field.
  */
 export function isRestricted(
   { informers }: ControllerDependencies,
@@ -19,7 +18,8 @@ export function isRestricted(
   claims: ClusterObjects["claims"] = [],
 ): boolean {
   const { metadata, status } = cluster;
-  // No cluster is founded beside the claims of a deleted one, so this one will adopt them, and their clients.
+  // A cluster never bootstraps while the claims of a deleted one exist. It will adopt them, and inherit that cluster's
+  // clients.
   const retainedClaims = claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
   const isNew = set === undefined && !wasBootstrapped(cluster) && readRecord(retainedClaims).isRestricted !== false;
   return (

@@ -31,7 +31,7 @@ export function objectNames(
   };
 }
 
-/** Whether the cluster has an object of that name, of the informer's kind. */
+/** Checks whether the informer holds an object with this name that the cluster owns. */
 export function hasObject(cluster: EtcdCluster, informer: Pick<Informer<KubeObject>, "get">, name: string): boolean {
   const { namespace } = cluster.metadata;
   return ownObject(cluster, informer.get(keyText({ name, namespace }))) !== undefined;

@@ -4,14 +4,18 @@ interface ProgressRecord {
 }
 
 /**
- * Tracks when each joining member last made progress, on the operator's own clock. Only a new maximum counts, so a
- * container that keeps crashing at the same point makes none. A restarted operator counts from its first observation.
+ * Tracks when each joining member last made progress, on the operator's own clock. Only a new maximum counts as
+ * progress, so a container that keeps crashing at the same point makes none. A restarted operator counts from its first
+ * observation.
  */
 export class ProgressTracker {
-  /** By the UIDs of cluster and pod. */
+  /** Keyed by cluster UID, then by pod UID. */
   readonly #clusters = new Map<string, ReadonlyMap<string, ProgressRecord>>();
 
-  /** Takes the progress that each pod of a cluster reports, by its UID. */
+  /**
+   * Records the progress that each pod of a cluster reports, and returns the updated records. Both maps are keyed by
+   * pod UID.
+   */
   update(
     clusterUid: string,
     reports: ReadonlyMap<string, number | undefined>,

@@ -5,25 +5,31 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { RefusalDetails } from "../step-refusal.ts";
 
 const RETRY_MIN_MS = 2_000;
-/** As long as that, at most, a status may go on telling of a refusal that is over. */
+/** The maximum backoff. It limits how long the status can report a refusal whose cause has been fixed. */
 const RETRY_MAX_MS = 40_000;
-/** Whatever was not tried again for so long after its time is not wanted any more. */
+/**
+ * A refusal expires if its step has not been retried this long after its retry time, because the plan does not need
+ * that step.
+ */
 const EXPIRY_MS = 20_000;
 
 interface TrackedRefusal extends Refusal {
   readonly attempts: number;
-  /** Of the spec with which it was refused: another one is tried at once. */
+  /** The generation of the spec when the step was refused. A new generation is retried at once. */
   readonly generation: number;
 }
 
 /**
- * Remembers, for each cluster, the steps that the API server refused and when to retry them. The refusals become part
- * of the observation. They are kept only in memory: a restarted operator rediscovers them by trying the steps.
+ * Tracks, for each cluster, the steps that the API server refused and when to retry them. The refusals become part of
+ * the observation. They are kept only in memory: a restarted operator rediscovers them by trying the steps.
  */
 export class RefusalTracker {
   readonly #byCluster = new Map<string, ReadonlyMap<string, TrackedRefusal>>();
 
-  /** What is refused to a cluster at the moment. `isOver`: what was to be done with that step is done. */
+  /**
+   * Returns a cluster's current refusals. It drops those that have expired, and those whose goal `isResolved` reports
+   * as reached.
+   */
   current(
     { metadata: { uid, generation = 0 } }: EtcdCluster,
     nowMs: number,
@@ -40,7 +46,7 @@ export class RefusalTracker {
     });
   }
 
-  /** Notes that a step was refused; whether that is news. */
+  /** Records that a step was refused. Returns true if the refusal is new or its message has changed. */
   record(
     { metadata: { uid, generation = 0 } }: EtcdCluster,
     step: Step,
@@ -56,7 +62,7 @@ export class RefusalTracker {
     return previous?.message !== refusal.message;
   }
 
-  /** Notes that a step was taken. */
+  /** Clears a step's refusal after the step has been executed. */
   clear(uid: string, step: Step): void {
     const tracked = this.#byCluster.get(uid);
     if (tracked) this.#store(uid, new Map([...tracked].filter(([key]) => key !== refusalKey(step))));

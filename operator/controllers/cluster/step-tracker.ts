@@ -3,26 +3,26 @@ import type { Step } from "../../plan/cluster/step.ts";
 
 interface LastStep {
   readonly step: string;
-  /** Why it was not possible yet. */
+  /** Why the step was not possible yet. */
   readonly waitReason?: string;
 }
 
 /**
- * Remembers each cluster's last step and why it was not possible yet. A step that the members keep rejecting is retried
- * many times. This memory lets the controller log it once and show the members' response in the condition. It affects
+ * Tracks each cluster's last step and why it was not possible yet. A step that the members keep rejecting is retried
+ * many times. The tracker lets the controller log it once and show the members' response in the condition. It affects
  * only messages, never decisions.
  */
 export class StepTracker {
   readonly #last = new Map<string, LastStep>();
 
-  /** The decision with the reason for which the same step was not possible before. */
+  /** Returns the decision with the last wait reason appended to its message, if the step is the same as before. */
   withWaitReason(clusterUid: string, decision: Decision): Decision {
     const { step, waitReason } = this.#last.get(clusterUid) ?? {};
     if (waitReason === undefined || step !== JSON.stringify(decision.step)) return decision;
     return { ...decision, message: `${decision.message}: ${waitReason}` };
   }
 
-  /** Notes that a step is begun; whether that is news. */
+  /** Records that a step is starting. Returns true if it differs from the last step. */
   recordStart(clusterUid: string, step: Step): boolean {
     const text = JSON.stringify(step);
     if (this.#last.get(clusterUid)?.step === text) return false;
@@ -30,7 +30,7 @@ export class StepTracker {
     return true;
   }
 
-  /** Notes why a step is not possible yet; whether that is news. */
+  /** Records why a step is not possible yet. Returns true if the reason has changed. */
   recordWait(clusterUid: string, step: Step, waitReason: string): boolean {
     const isNew = this.#last.get(clusterUid)?.waitReason !== waitReason;
     this.#last.set(clusterUid, { step: JSON.stringify(step), waitReason });

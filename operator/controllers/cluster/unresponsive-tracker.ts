@@ -2,16 +2,19 @@ import { MEMBER_CONTAINER } from "../../types/names.ts";
 import type { StoredPod } from "./cluster-objects.ts";
 
 /**
- * Tracks since when each pod has not responded although its container is running.
+ * Tracks how long each pod has been unresponsive although its container is running.
  *
  * It uses the operator's own clock, because the clocks of the API server and the kubelets may differ from it. Time
  * before the container runs, such as a slow image pull, does not count. A restarted operator counts from zero.
  */
 export class UnresponsiveTracker {
-  /** By the UIDs of cluster and pod. */
+  /** Keyed by cluster UID, then by pod UID. */
   readonly #clusters = new Map<string, ReadonlyMap<string, number>>();
 
-  /** Takes what a look at all pods of a cluster has found, and gives the beginnings of their silence. */
+  /**
+   * Records which of a cluster's pods failed their latest probe. Returns the time at which each became unresponsive, by
+   * pod UID.
+   */
   update(clusterUid: string, unresponsive: readonly StoredPod[], nowMs: number): ReadonlyMap<string, number> {
     const previous = this.#clusters.get(clusterUid);
     const uids = unresponsive.filter(isRunning).map(({ metadata }) => metadata.uid);

@@ -22,7 +22,7 @@ import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
 
-/** What a restore waits for usually changes with an event; this is for what is over at a certain time. */
+/** The polling interval of a waiting restore. Most changes cause a watch event, but a deadline that passes does not. */
 const POLL_MS = 15_000;
 
 /**
@@ -36,7 +36,7 @@ export class EtcdRestoreController {
     this.#dependencies = dependencies;
   }
 
-  /** Takes the restore with that key (`namespace/name`) one step further. */
+  /** Advances the restore with this key (`namespace/name`) by one step. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const restore = this.#dependencies.informers.restores.get(key);
     if (!restore || restore.metadata.deletionTimestamp !== undefined) return undefined;
@@ -92,7 +92,7 @@ export class EtcdRestoreController {
     }
   }
 
-  /** Only a Job can look into a store. */
+  /** Creates a Job that inspects the backup store, which the operator cannot access itself. */
   async #startSourceJob(
     restore: EtcdRestore,
     createJob: () => Promise<void>,
@@ -116,7 +116,8 @@ export class EtcdRestoreController {
       informers.clusters.remember(await client.create(clusterKind, desired));
     } catch (error) {
       if (isRefusal(error)) return this.#handleClusterRefusal(restore, error, error.fault.kind === "Invalid");
-      // Made before a crash, or somebody else's: the next look tells which, by its annotation.
+      // The cluster was created before a crash, or it is foreign. The next reconcile determines which from its
+      // annotation.
       if (!isFault(error, "AlreadyExists")) throw error;
       const { namespace, name } = desired.metadata;
       const existing = await client.find(clusterKind, { namespace, name });
@@ -126,7 +127,7 @@ export class EtcdRestoreController {
     return { requeueAfterMs: 0 };
   }
 
-  /** What the spec says is wrong stays wrong; a quota or a policy may change. */
+  /** Fails the restore if the cluster's spec is invalid. Otherwise it waits, because a quota or a policy may change. */
   async #handleClusterRefusal(
     restore: EtcdRestore,
     { message }: Error,

@@ -54,7 +54,10 @@ export async function observeRestore(
   };
 }
 
-/** What the first member's claim says of its volume, if that was filled for this very cluster. */
+/**
+ * Reads the restore annotations of the first member's claim. Returns undefined unless its volume was restored for this
+ * incarnation of the cluster.
+ */
 function restoredVolume({ informers }: ControllerDependencies, cluster: EtcdCluster): RestoredVolume | undefined {
   const { name, namespace } = cluster.metadata;
   const { annotations } = informers.claims.get(keyText({ namespace, name: claimName(name, 0) }))?.metadata ?? {};

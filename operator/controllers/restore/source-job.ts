@@ -22,7 +22,7 @@ export async function createFindJob(dependencies: ControllerDependencies, restor
   await createSourceJob(dependencies, restore, name, { purpose: "find" });
 }
 
-/** Makes the Job that reads the snapshot of a restore to its end. */
+/** Creates the Job that verifies a restore's snapshot by reading all of it. */
 export async function createCheckJob(
   dependencies: ControllerDependencies,
   restore: EtcdRestore,
@@ -36,7 +36,10 @@ export async function createCheckJob(
   });
 }
 
-/** A cluster that does not serve has nothing to lose by stopping, and its first claim may be the one that is lost. */
+/**
+ * Returns the first member's claim for the check Job, but only if the cluster is available. An unavailable cluster
+ * loses nothing by stopping, and its first claim may be the one that is lost.
+ */
 function targetClaim(
   { informers }: ControllerDependencies,
   { metadata, spec }: EtcdRestore,
@@ -49,7 +52,10 @@ function targetClaim(
   return isUsable && isTrue(cluster?.status?.conditions, "Available") ? { claimName: name } : {};
 }
 
-/** Its name has the restore's UID, so that one is enough. */
+/**
+ * Creates a Job that inspects the source. Its name is derived from the restore's UID, so an existing Job needs no
+ * ownership check.
+ */
 async function createSourceJob(
   dependencies: ControllerDependencies,
   restore: EtcdRestore,
@@ -69,13 +75,13 @@ async function createSourceJob(
   );
 }
 
-/** Deletes the one that looks for the backup. */
+/** Deletes the Job that finds the latest backup. */
 export async function deleteFindJob(dependencies: ControllerDependencies, restore: EtcdRestore): Promise<void> {
   const job = findSourceJob(dependencies, restore, "find");
   if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
 }
 
-/** How one of them stands. */
+/** Returns the outcome of the find Job or the check Job. */
 export function sourceJobOutcome(
   dependencies: ControllerDependencies,
   restore: EtcdRestore,

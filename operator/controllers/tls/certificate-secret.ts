@@ -24,19 +24,19 @@ export function certificateSecret(
   return ownSecret(dependencies, cluster, certificateSecretName(cluster.metadata.name, purpose));
 }
 
-/** The Secret of that name, if there is one that belongs to the cluster. */
+/** Returns the Secret with this name, if it exists and belongs to the cluster. */
 export function ownSecret({ informers }: Caches, cluster: EtcdCluster, name: string): StoredSecret | undefined {
   return ownObject(cluster, informers.secrets.get(keyText({ namespace: cluster.metadata.namespace, name })));
 }
 
-/** The Secrets that there are for members: the one that they share, and those of their own. */
+/** Returns the existing member Secrets: the shared one and the per-member ones. */
 export function storedMemberSecrets(dependencies: Caches, cluster: EtcdCluster): readonly StoredSecret[] {
   const { name } = cluster.metadata;
   const names = [certificateSecretName(name, "Members"), ...ORDINALS.map((ordinal) => memberSecretName(name, ordinal))];
   return names.flatMap((secretName) => ownSecret(dependencies, cluster, secretName) ?? []);
 }
 
-/** Data of the Secret for that purpose. */
+/** Returns the data of the certificate Secret for a purpose. */
 export function certificateData(
   dependencies: Caches,
   cluster: EtcdCluster,

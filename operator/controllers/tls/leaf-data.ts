@@ -17,7 +17,7 @@ export function leafData(dependencies: Caches, cluster: EtcdCluster): readonly S
   return [...memberData(dependencies, cluster), ...clients];
 }
 
-/** Data of the Secrets that members need. */
+/** Returns the data of the Secrets that the members need. */
 export function memberData(dependencies: Caches, cluster: EtcdCluster): readonly SecretData[] {
   return neededSecretNames(dependencies, cluster)
     .map((name) => ownSecret(dependencies, cluster, name)?.data)
@@ -25,8 +25,8 @@ export function memberData(dependencies: Caches, cluster: EtcdCluster): readonly
 }
 
 /**
- * Data of spare Secrets, while nothing else says whom members trust and what they are called. Never of one that somebody has
- * deleted: its authority may be stolen.
+ * Returns the data of spare member Secrets, but only while they are the sole record of the members' trusted CAs and
+ * host names. A Secret that is being deleted is never used, because its CA may be compromised.
  */
 export function inheritedData(dependencies: Caches, cluster: EtcdCluster): readonly SecretData[] {
   if (memberData(dependencies, cluster).length > 0) return [];

@@ -24,15 +24,15 @@ type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 /** The state of the members' certificate Secrets: which are needed, which are spare, and which pods mount them. */
 export interface ObservedMemberSecrets {
   readonly needed: MemberSecrets;
-  /** Names of those that are there beside them. */
+  /** The names of the Secrets that exist but are not needed. */
   readonly spare: readonly string[];
-  /** The ordinals whose pods read a Secret of their own already. */
+  /** The ordinals whose pods already mount a per-member Secret. */
   readonly mounted: readonly number[];
-  /** What the next pods mount. */
+  /** The layout that new pods mount. */
   readonly layout: SecretLayout;
-  /** Whether all of that is there. */
+  /** Whether all Secrets of that layout exist. */
   readonly allExist: boolean;
-  /** The first ordinal beyond the StatefulSet whose pod would find no certificate; undefined: there is none. */
+  /** The first ordinal beyond the StatefulSet's replicas whose pod would have no certificate, if any. */
   readonly firstUncertified: number | undefined;
 }
 
@@ -47,7 +47,7 @@ export function objectsWithSecrets(dependencies: Caches, cluster: EtcdCluster): 
   return { ...objects, secrets: observeMemberSecrets(dependencies, cluster, objects) };
 }
 
-/** Looks which Secrets the members have, and which they need. */
+/** Determines which Secrets the members have, and which they need. */
 function observeMemberSecrets(
   dependencies: Caches,
   cluster: EtcdCluster,
@@ -65,7 +65,8 @@ function observeMemberSecrets(
   const futureOrdinals = state.template === "PerMember" ? ORDINALS.slice(replicas) : [];
   return {
     needed,
-    // The shared one stays until each member has its own: nothing else says whom members trust.
+    // The shared Secret stays until each member has its own, because it is the only record of the CAs that members
+    // trust.
     spare: hasSecretsFor(desired) ? stored.filter((name) => !names.includes(name)) : [],
     mounted: state.template === "PerMember" ? ORDINALS.slice(0, replicas) : [],
     layout,
@@ -74,7 +75,7 @@ function observeMemberSecrets(
   };
 }
 
-/** Names of the Secrets that members need, be they there or not. */
+/** Returns the names of the Secrets that the members need, whether or not they exist. */
 export function neededSecretNames(dependencies: Caches, cluster: EtcdCluster): readonly string[] {
   const objects = clusterObjects(dependencies.informers, cluster);
   return secretNames(cluster, memberSecrets(layoutState(dependencies, cluster, objects)));
@@ -91,15 +92,16 @@ function layoutState(
   { statefulSet, pods, claims }: ClusterObjects,
 ): LayoutState {
   const { metadata, spec, status } = cluster;
-  // A member that sleeps has only its claim, and one that has lost that too is still in the status. What a member that has
-  // left leaves behind does not count: it outlasts the pod, and its Secret would go after the cluster was called ready.
+  // A hibernated member has only its claim, and a member that has lost its claim too is still in the status. The
+  // leftovers of a removed member do not count. They outlast the pod, so its Secret would be deleted only after the
+  // cluster was reported as ready.
   const retainedClaims = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
   const members = status?.members?.filter(({ id }) => id !== undefined) ?? [];
   const ordinals = [
     ...[...pods, ...retainedClaims].map(({ ordinal }) => ordinal),
     ...members.flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
   ];
-  // The rows of the status go with the pods, the number of voters stays.
+  // The entries in `status.members` disappear with the pods, but `status.voters` remains.
   const counts = [spec.replicas, statefulSet?.spec?.replicas ?? 0, status?.voters ?? 0];
   const shared = certificateSecret(dependencies, cluster, "Members");
   return {

@@ -14,10 +14,10 @@ import { hasProvidedCa } from "./provided-ca.ts";
 import { observeCa } from "./observe-ca.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 
-/** What decides about TLS: the pods say by their commands how they take clients. */
+/** The objects that determine the TLS mode. A pod's command line shows the mode in which it runs. */
 type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods" | "claims">;
 
-/** How members are to take clients in the end. */
+/** Returns the TLS mode that the members should eventually run in. */
 export function desiredTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet" | "claims">): TlsMode {
   return desiredTlsMode(cluster, templateTls(objects), adoptedRecord(cluster, objects).tlsMode);
 }
@@ -27,14 +27,14 @@ function templateTls({ statefulSet }: Pick<TlsObjects, "statefulSet">): TlsMode 
 }
 
 /**
- * How each pod of a cluster takes clients, those of data before a restore in place among them: its clients are the same. What is
- * left of a deleted cluster of that name does not count.
+ * Returns the TLS mode of each of a cluster's pods. Pods from before an in-place restore count, because they have the
+ * same clients. Pods left by a deleted cluster with the same name do not.
  */
 export function podModes({ metadata }: EtcdCluster, { pods }: Pick<TlsObjects, "pods">): readonly TlsMode[] {
   return pods.flatMap(({ pod }) => (belongsToCluster(pod, metadata.uid) ? [podTlsMode(pod)] : []));
 }
 
-/** How the next pods of a cluster take clients. */
+/** Returns the TLS mode for the cluster's new pods. */
 export function nextTls(
   dependencies: Pick<ControllerDependencies, "informers" | "clock">,
   cluster: EtcdCluster,
@@ -43,10 +43,11 @@ export function nextTls(
   const template = templateTls(objects);
   const modes = podModes(cluster, objects);
   const mode = desiredTls(cluster, objects);
-  // With authentication on the operator could not even turn it off without a certificate: first it has to know that it is off.
+  // Keep TLS until authentication is known to be off. Without a certificate, the operator could not even disable
+  // authentication.
   const hasLogin = (modes.length > 0 ? modes : [template ?? "Disabled"]).some((podMode) => podMode !== "Disabled");
   const mayLoseLogin = mode === "Disabled" && hasLogin && cluster.status?.auth?.enabled !== false;
-  // The operator needs its own as the members need theirs: it could not look after them.
+  // The operator's certificate is required as well as the members', or the operator could not manage them.
   const hasOperatorCertificate = certificateData(dependencies, cluster, "Operator") !== undefined;
   return nextTlsMode(mayLoseLogin ? "Optional" : mode, {
     template,
@@ -57,7 +58,9 @@ export function nextTls(
   });
 }
 
-/** Whether the cluster needs certificates: because they are wanted, or as long as anybody uses them. */
+/**
+ * Checks whether the cluster needs certificates, because TLS is desired or because the template or a pod still uses it.
+ */
 export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
   const modes = [desiredTls(cluster, objects), templateTls(objects), ...podModes(cluster, objects)];
   return modes.some((mode) => mode !== undefined && mode !== "Disabled");

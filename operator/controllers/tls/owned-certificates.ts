@@ -55,13 +55,16 @@ export function applyCertificate(
   );
 }
 
-/** What another member answers to beside its own names: a node that has no member any more still leads to each of them. */
+/**
+ * Returns the hosts in another member's certificate, except for its per-pod names. A new member needs them too, because
+ * a node that has lost its member still routes clients to every member.
+ */
 function commonHosts(dependencies: ControllerDependencies, cluster: EtcdCluster): readonly string[] {
   const other = secretCertificate(memberData(dependencies, cluster)[0] ?? inheritedData(dependencies, cluster)[0]);
   return other ? certificateHosts(other).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`)) : [];
 }
 
-/** Deletes a Secret of the cluster that nobody needs any more. */
+/** Deletes one of the cluster's Secrets that is not needed. */
 export async function removeCertificate(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

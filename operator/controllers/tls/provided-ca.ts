@@ -19,13 +19,16 @@ export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<DesiredCe
   return purpose === "Authority" && (spec.tls?.authoritySecretRef ?? spec.tls?.issuerRef) !== undefined;
 }
 
-/** Whether the cluster's authority is what the user has brought last. */
+/** Checks whether the cluster's own CA Secret is a copy of the latest provided CA. */
 export function isProvidedCa(dependencies: Caches, cluster: EtcdCluster, ownData: SecretData | undefined): boolean {
   const provided = providedCAData(dependencies, cluster);
   return provided !== undefined && isCopyOfProvidedCA(ownData, provided);
 }
 
-/** What the Secret with the cluster's authority should have; throws if that is not to be had. */
+/**
+ * Validates the provided CA and returns the data for the cluster's own CA Secret. Throws if the CA is missing or
+ * unusable.
+ */
 export async function importProvidedCA(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -45,7 +48,10 @@ export async function importProvidedCA(
   return copyProvidedCA(provided, nowMs);
 }
 
-/** Only a Secret that names the cluster: who may write an EtcdCluster need not be allowed to sign with every key beside it. */
+/**
+ * Returns the provided CA only if its Secret's label names the cluster. Permission to write an EtcdCluster must not
+ * imply permission to sign with every key in the namespace.
+ */
 function providedCAData({ informers }: Caches, cluster: EtcdCluster): SecretData | undefined {
   const { name, namespace } = cluster.metadata;
   const secret = informers.providedCAs.get(keyText({ namespace, name: providedCASecretName(cluster) }));

@@ -54,7 +54,10 @@ function findProblem({ clock }: Caches, cluster: EtcdCluster, desired: DesiredCe
   return validateProvidedCertificate(provided, desired, allowedPeerNames(cluster.metadata.name), clock.unixMs());
 }
 
-/** Only a Secret that names the cluster: who may write an EtcdCluster need not be allowed to have every key beside it copied. */
+/**
+ * Returns the provided certificate only if its Secret's label names the cluster. Permission to write an EtcdCluster
+ * must not imply permission to copy every key in the namespace.
+ */
 function findProvidedData(
   { informers }: Caches,
   { metadata: { name, namespace } }: EtcdCluster,

@@ -18,7 +18,7 @@ export async function requestCa(
   const { client, informers } = dependencies;
   const { name, namespace, ownerReferences } = request.metadata;
   const secret = await client.find(secretKind, { namespace, name });
-  // cert-manager would overwrite it.
+  // cert-manager would overwrite a foreign Secret with this name.
   if (secret && secret.metadata.labels?.[LABELS.authorityOf] !== cluster.metadata.name)
     throw new ForeignObjectError("Secret", name);
   await applyRequest(dependencies, cluster, request);
@@ -28,7 +28,7 @@ export async function requestCa(
       `${kind} ${issuer} has not signed the cluster's CA yet: see kubectl describe certificate ${name}`,
     );
   }
-  // cert-manager leaves its Secrets behind, and this key should go with the cluster.
+  // cert-manager leaves its Secrets behind, but this key should be deleted with the cluster.
   const patch = { metadata: { resourceVersion: secret.metadata.resourceVersion, ownerReferences } };
   const isOwned = (secret.metadata.ownerReferences ?? []).length > 0;
   informers.providedCAs.remember(

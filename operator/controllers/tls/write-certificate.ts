@@ -20,12 +20,12 @@ import { observeCa } from "./observe-ca.ts";
 import { ownObject } from "../own-object.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
 
-/** What there is of a Secret. */
+/** The owner and the existing state of a certificate Secret. */
 export interface CertificateTarget {
   readonly owner: EtcdCluster | EtcdUser;
-  /** The Secret, if the caches have it. */
+  /** The Secret, if it is in the cache. */
   readonly cached: StoredSecret | undefined;
-  /** What of it may be kept. */
+  /** The existing data that may be reused. */
   readonly former: SecretData | undefined;
 }
 
@@ -39,7 +39,7 @@ export async function writeCertificate(
   const { client, informers } = dependencies;
   const { namespace } = cluster.metadata;
   const key = { namespace, name: desired.secret };
-  // A user takes back its orphaned Secret by itself. Those of the cluster wait for `spec.bootstrap.adopt`.
+  // An EtcdUser adopts its orphaned Secret automatically. The cluster's own Secrets wait for `spec.bootstrap.adopt`.
   const isUserSecret = !clusterSecretNames(cluster.metadata.name, MAX_REPLICAS).includes(desired.secret);
   const existing =
     cached ??
@@ -47,8 +47,8 @@ export async function writeCertificate(
   const metadata = { ...ownedMetadata(cluster, desired.secret), ownerReferences: [ownerReference(owner)] };
   const { labels } = metadata;
   if (existing && !cached) {
-    // The cache is behind, or somebody has taken the label away by which it knows its own. What there is may be good, and an
-    // authority is never made twice.
+    // The cache is stale, or the label that it selects by was removed. Only repair the metadata: the existing data may
+    // be valid, and a CA must never be generated twice.
     const owners = ownObject(owner, existing) ? {} : { ownerReferences: metadata.ownerReferences };
     informers.secrets.remember(
       await client.mergePatch(secretKind, key, { metadata: { labels, ...owners } }, SHORT_CALL_LIMITS),
@@ -95,13 +95,13 @@ async function issuedData(
 ): Promise<Readonly<Record<string, string>>> {
   if (desired.providedSecret !== undefined) return importProvidedCertificate(dependencies, cluster, desired);
   const caSecret = certificateData(dependencies, cluster, "Authority");
-  // What makes certificates takes 25 MB.
+  // Imported on demand, because the code that issues certificates takes 25 MB of memory.
   const { issueSecret } = await import("../../certificates/issue-secret.ts");
   const nowMs = dependencies.clock.unixMs();
   const [others, inherited] = [leafData(dependencies, cluster), inheritedData(dependencies, cluster)];
   const data = await issueSecret(desired, { caSecret, former, others, inherited, nowMs });
   const problem = evaluateCertificate(data, desired, { caSecret, nowMs })?.problem;
-  // Written again and again it would be of no more use.
+  // Fail here, or every reconcile would write another unusable certificate.
   if (problem !== undefined)
     throw new StepError(`cannot issue a valid certificate for Secret ${desired.secret}: ${problem}`);
   return data;

@@ -23,14 +23,17 @@ import { observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
 import { isCATrusted, storedPassword, writeUserSecret } from "./user-secret.ts";
 
-/** What a user waits for usually changes with an event; this is for what is changed in etcd. */
+/** The polling interval of a waiting user. Most changes cause a watch event, but changes inside etcd do not. */
 const POLL_MS = 30_000;
-/** What a change has left is looked at soon; not at once, or who changes it back all the time would keep the members busy. */
+/**
+ * The delay before the result of a change is checked. Without it, a client that keeps reverting the change would keep
+ * the members busy.
+ */
 const AFTER_CHANGE_MS = 200;
-/** So often etcd is asked whether a user is still as it was made. Each look costs the members two entries of their log. */
+/** How often a user in etcd is checked for drift. Each check adds two entries to the members' Raft log. */
 const DRIFT_CHECK_INTERVAL_MS = 300_000;
 
-/** What a person has to do something about. */
+/** The reasons that need manual intervention. */
 const REFUSALS: ReadonlySet<UserReason> = new Set([
   "NameReserved",
   "NameTaken",
@@ -44,14 +47,14 @@ const REFUSALS: ReadonlySet<UserReason> = new Set([
 /** Reconciles EtcdUsers: creates each one's etcd user, role and certificate, and checks them periodically for drift. */
 export class EtcdUserController {
   readonly #dependencies: ControllerDependencies;
-  /** By UID: for which spec and cluster the user was last seen to be as wanted. */
+  /** For each EtcdUser UID, the `verificationKey` with which the user was last found to match its spec. */
   readonly #verified = new ExpiringCache<string>(DRIFT_CHECK_INTERVAL_MS);
 
   constructor(dependencies: ControllerDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Takes the user with that key (`namespace/name`) one step further. */
+  /** Advances the user with this key (`namespace/name`) by one step. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const { client, informers } = this.#dependencies;
     const cached = informers.users.get(key);
@@ -65,7 +68,7 @@ export class EtcdUserController {
     const observed = observeUser(this.#dependencies, user);
     const observation = { ...observed, account: "AsWanted" } as const;
     const step = userStep(observation);
-    // What stands in the way already need not be asked of etcd, nor what was seen a short while ago.
+    // Do not query etcd if the user is already blocked, or was verified recently.
     const isBlocked = step.kind === "Wait" || step.kind === "Requeue";
     if (isBlocked || !observed.cluster || this.#wasVerified(user, observed.cluster))
       return this.#execute(observation, step);
@@ -149,7 +152,10 @@ export class EtcdUserController {
     return { requeueAfterMs: 0 };
   }
 
-  /** A user that is Ready stays so, because its Secret may only be due for renewal. */
+  /**
+   * Waits until the Secret can be written. A user that is Ready stays so, because its Secret may only be due for
+   * renewal.
+   */
   async #awaitSecret(user: EtcdUser, message: string): Promise<WorkResult> {
     if (findCondition(user.status?.conditions, "Ready")?.reason === "MakingUser")
       await this.#setReadyCondition(user, "MakingUser", message);
@@ -161,7 +167,7 @@ export class EtcdUserController {
     return { requeueAfterMs: POLL_MS };
   }
 
-  /** Whether it is news is told by the status of before. */
+  /** Writes the Ready condition. It emits an event only if the reason differs from that in the previous status. */
   async #setReadyCondition(user: EtcdUser, reason: UserReason, message: string): Promise<void> {
     const previousReason = findCondition(user.status?.conditions, "Ready")?.reason;
     const written = await this.#write(user, userStatus(user, { reason, message }, this.#dependencies.clock.unixMs()));
@@ -206,12 +212,12 @@ function readyMessage(user: EtcdUser, { metadata, spec, status }: EtcdCluster): 
     : `${text}; spec.auth of EtcdCluster ${metadata.name} does not enable authentication`;
 }
 
-/** Failures that pass by themselves. */
+/** Failures that resolve without intervention. */
 const TRANSIENT_FAILURES: ReadonlySet<EtcdFailureKind> = new Set(["Unreachable", "NoQuorum", "TimedOut", "NotLeader"]);
 
-/** What somebody else has done, by what undoes it. */
+/** Describes what was changed outside the operator, based on the changes that revert it. */
 function describeDrift(changes: readonly AccountChange[]): string {
-  // All of it is made anew then.
+  // In this case the whole account is re-created, so the other changes are not drift.
   if (changes.some(({ kind }) => kind === "DeleteRole")) return "its role had been revoked";
   return [...new Set(changes.map(({ kind }) => DRIFT_DESCRIPTIONS[kind]))].join(", ");
 }
@@ -227,7 +233,10 @@ const DRIFT_DESCRIPTIONS = {
   DeleteRole: "",
 } as const;
 
-/** Another spec or password is another user, and after a restore in place the cluster has other ones. */
+/**
+ * Returns the key under which a verification stays valid. A new spec or password invalidates it, and so does an
+ * in-place restore, which replaces the cluster's users.
+ */
 function verificationKey(
   dependencies: ControllerDependencies,
   user: EtcdUser,

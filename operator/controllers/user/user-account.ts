@@ -22,7 +22,7 @@ export async function observeAccount(
   return result.ok ? result.value : { problem: result.failure.message };
 }
 
-/** Applies changes to that user and role in etcd. */
+/** Applies changes to an EtcdUser's user and role in etcd. */
 export function changeUser(
   dependencies: ControllerDependencies,
   user: EtcdUser,
@@ -33,7 +33,7 @@ export function changeUser(
   return withCluster(dependencies, cluster, (client) => changeAccount(client, accountNames(user), changes));
 }
 
-/** Makes the password in etcd be that one. */
+/** Sets the user's password in etcd. */
 export function setPassword(
   dependencies: ControllerDependencies,
   user: EtcdUser,
@@ -41,7 +41,7 @@ export function setPassword(
   password: string,
 ): Promise<EtcdResult<void>> {
   if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
-  // etcd would take it, and let everybody in.
+  // etcd would accept an empty password, and then any client could log in.
   if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
   return withCluster(dependencies, cluster, (client) => ensurePassword(client, userName(user), password));
 }
@@ -50,7 +50,7 @@ function accountNames(user: EtcdUser): AccountNames {
   return { user: userName(user), role: userRole(user.metadata.name), hasPassword: user.spec.login === "Password" };
 }
 
-/** Those that are ready are asked first. */
+/** Runs a request against the cluster's members. Ready pods are tried first. */
 async function withCluster<T>(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

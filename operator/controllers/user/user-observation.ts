@@ -26,7 +26,7 @@ export function observeUser(dependencies: ControllerDependencies, user: EtcdUser
   };
 }
 
-/** The EtcdCluster that an EtcdUser names. */
+/** Returns the EtcdCluster that an EtcdUser refers to. */
 export function findUserCluster(
   { informers }: Pick<ControllerDependencies, "informers">,
   user: EtcdUser,

@@ -16,6 +16,6 @@ export function feedUserQueue({ users, clusters, secrets }: Informers, queue: Pi
   secrets.onChange((key) => {
     if (users.get(key)) queue.add(key);
   });
-  // Its status tells of new certificates, too.
+  // This also covers new certificates, because they change the cluster's status.
   clusters.onChange((key) => enqueueUsers(BY_CLUSTER_OF_USER, key));
 }

@@ -13,7 +13,7 @@ import { writeStatus } from "../write-status.ts";
 import { changeUser, observeAccount } from "./user-account.ts";
 import { findUserCluster } from "./user-observation.ts";
 
-/** A cluster that sleeps, or has no quorum, is asked again. */
+/** The retry interval while the cluster is hibernated or has no quorum. */
 const RETRY_MS = 15_000;
 
 /**
@@ -46,7 +46,10 @@ export async function removeUser(
   return undefined;
 }
 
-/** With `--cascade=orphan` the Secret stays, so the user has to stay too. Kubernetes may have removed its finalizer already. */
+/**
+ * Checks whether the EtcdUser is being deleted with `--cascade=orphan`. Its Secret then stays, so the etcd user has to
+ * stay too. Kubernetes may have removed its orphan finalizer already.
+ */
 async function isOrphaning({ client }: ControllerDependencies, { metadata, spec }: EtcdUser): Promise<boolean> {
   const { name, namespace, finalizers = [] } = metadata;
   if (finalizers.includes(FINALIZERS.orphan)) return true;

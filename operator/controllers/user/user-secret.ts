@@ -29,7 +29,10 @@ export function hasUserSecret(dependencies: Caches, user: EtcdUser, cluster: Etc
   );
 }
 
-/** Whether the members trust the cluster's authority of now: it may be a moment old, and what it signs would be of no use yet. */
+/**
+ * Checks whether the members trust the cluster's current CA. They may not trust a new CA yet, and would reject the
+ * certificates that it signs.
+ */
 export function isCATrusted(dependencies: Caches, cluster: EtcdCluster): boolean {
   return isTrustedByMembers(dependencies, cluster, certificateSecret(dependencies, cluster, "Authority"));
 }
@@ -41,7 +44,8 @@ export function writeUserSecret(
   cluster: EtcdCluster,
 ): Promise<void> {
   const cached = findUserSecret(dependencies, user);
-  // Whom an authority has signed that is trusted no more must not trust it either.
+  // If the members have stopped trusting the CA that signed this Secret, discard its data so that the user stops
+  // trusting that CA too.
   const former = isTrustedByMembers(dependencies, cluster, cached) ? cached?.data : undefined;
   return writeCertificate(dependencies, cluster, desiredCertificate(dependencies, user, cluster), {
     owner: user,
@@ -50,7 +54,7 @@ export function writeUserSecret(
   });
 }
 
-/** The password in a user's Secret; empty if there is none. */
+/** Returns the password in a user's Secret, or an empty string if there is none. */
 export function storedPassword(dependencies: Caches, user: EtcdUser): string {
   return secretText(findUserSecret(dependencies, user)?.data, "password") ?? "";
 }
@@ -64,12 +68,15 @@ function findUserSecret({ informers }: Caches, user: EtcdUser): StoredSecret | u
   return ownObject(user, informers.secrets.get(keyOf(user)));
 }
 
-/** Whether the members trust whoever has signed it: after a theft the cluster gets an authority that knows no former one. */
+/**
+ * Checks whether the members trust the issuer of the Secret's certificate. After a compromise, the cluster gets a new
+ * CA that trusts no predecessor.
+ */
 function isTrustedByMembers(dependencies: Caches, cluster: EtcdCluster, secret: StoredSecret | undefined): boolean {
   const certificate = secretCertificate(secret?.data);
   const members = memberData(dependencies, cluster);
   if (!certificate || members.length === 0) return false;
-  // Signatures are slow to check, and members mostly trust the same.
+  // Check each distinct bundle once. Verifying signatures is slow, and members usually have the same bundle.
   const bundles = new Map(members.map((data) => [data["ca.crt"], data]));
   return [...bundles.values()].every((data) =>
     secretTrustedCAs(data).some((issuer) => isIssuedBy(certificate, issuer)),

@@ -13,7 +13,7 @@ interface Flags extends ChangeFlags {
   readonly name?: string;
 }
 
-/** `kubectl kvorum backup CLUSTER`. */
+/** Registers `kubectl kvorum backup CLUSTER`. */
 export function addBackup(program: Command, open: OpenSession): void {
   const command = program
     .command("backup")
@@ -37,7 +37,7 @@ export function addBackup(program: Command, open: OpenSession): void {
   });
 }
 
-/** How far an EtcdBackup is. */
+/** Returns the progress of an EtcdBackup. */
 export function backupProgress({ status = {} }: EtcdBackup): Progress {
   const { phase, message = "", revision = 0, sizeBytes = 0, uri = "" } = status;
   if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };

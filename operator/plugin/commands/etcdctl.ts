@@ -16,10 +16,10 @@ import { etcdctlPath } from "../members/etcdctl-path.ts";
 import { ChildProcessError, PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
 
-/** The user's own values of these are meant for another cluster. */
+/** The variables that are not inherited, because the user's values for them refer to another cluster. */
 const CONNECTION_VARIABLES = /^ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|INSECURE_.*|DISCOVERY_SRV.*)$/;
 
-/** `kubectl kvorum etcdctl CLUSTER -- ARGS`. */
+/** Registers `kubectl kvorum etcdctl CLUSTER -- ARGS`. */
 export function addEtcdctl(program: Command, open: OpenSession): void {
   addAccessFlags(program.command("etcdctl"))
     .description("run etcd's etcdctl against the cluster, through port-forwards")

@@ -31,7 +31,7 @@ interface Flags extends ChangeFlags {
   readonly tlsMode?: string;
 }
 
-/** `kubectl kvorum import CLUSTER`. */
+/** Registers `kubectl kvorum import CLUSTER`. */
 export function addImport(program: Command, open: OpenSession): void {
   const command = program
     .command("import")
@@ -67,7 +67,7 @@ export function addImport(program: Command, open: OpenSession): void {
   addChangeFlags(command).action(async (name: string, flags: Flags) => importCluster(await open(), name, flags));
 }
 
-/** As etcdctl does, it takes an endpoint without a scheme for a plain one. */
+/** Parses `--endpoints`. Like etcdctl, it treats an endpoint without a scheme as plain HTTP. */
 function parseEndpoints(text: string, previous: readonly string[] = []): readonly string[] {
   const endpoints = text
     .split(",")
@@ -82,7 +82,10 @@ function parseNamespaces(text: string, previous: readonly string[] = []): readon
   throw new InvalidArgumentError("Use the names of namespaces, such as web,jobs, or '*'.");
 }
 
-/** `spec.access.clients` replaces the default, so the list also names the cluster's own namespace. */
+/**
+ * Returns the peers for `spec.access.clients`. That field replaces the default, so the list also includes the cluster's
+ * own namespace.
+ */
 function accessPeersFor(namespaces: readonly string[]): readonly AccessPeer[] {
   if (namespaces.includes("*")) return [{ namespaceSelector: {} }];
   const matchExpressions = [

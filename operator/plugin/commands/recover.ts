@@ -14,7 +14,7 @@ interface Flags extends ChangeFlags {
   readonly store?: string;
 }
 
-/** `kubectl kvorum recover CLUSTER`. */
+/** Registers `kubectl kvorum recover CLUSTER`. */
 export function addRecover(program: Command, open: OpenSession): void {
   const command = program
     .command("recover")
@@ -30,7 +30,7 @@ export function addRecover(program: Command, open: OpenSession): void {
     const store = await chooseStore(session, name, flags.store);
     const { quorumLostAt } = cluster.status ?? {};
     const previous = cluster.spec.recovery;
-    // Another attempt takes new snapshots.
+    // A higher attempt number makes the operator take new snapshots.
     const attempt = previous && previous.quorumLostAt === quorumLostAt ? previous.attempt + 1 : 1;
     const recovery = { member, quorumLostAt, storeRef: { name: store }, attempt };
     const object = { ...cluster, spec: { ...cluster.spec, recovery } };
@@ -44,7 +44,10 @@ export function addRecover(program: Command, open: OpenSession): void {
   });
 }
 
-/** The condition has a sentence for each survivor, the best one first. */
+/**
+ * Chooses the member to recover from. The RecoveryPossible condition has one sentence for each survivor, with the best
+ * one first.
+ */
 function chooseSurvivor(
   { metadata: { name }, status }: EtcdCluster,
   requestedMember: string | undefined,

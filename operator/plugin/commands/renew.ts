@@ -14,7 +14,10 @@ interface Flags extends ChangeFlags {
   readonly cancel?: true;
 }
 
-/** `kubectl kvorum renew CLUSTER [POD...]`. It annotates the claims, so a GitOps tool has no spec change to undo. */
+/**
+ * Registers `kubectl kvorum renew CLUSTER [POD...]`. The command annotates the claims, so a GitOps tool has no spec
+ * change to undo.
+ */
 export function addRenew(program: Command, open: OpenSession): void {
   const command = program
     .command("renew")
@@ -64,7 +67,10 @@ export function addRenew(program: Command, open: OpenSession): void {
 
 const CANCELED = "the renewal is canceled; a member that has already left still gets its new volume";
 
-/** What became of the chosen claims, or undefined while one of them exists. A scale-down deletes a claim for good. */
+/**
+ * Describes the outcome for the chosen claims, or returns undefined while any of them still exists. A claim that a
+ * scale-down deleted is not replaced.
+ */
 export function renewalResult(chosen: readonly Claim[], current: readonly Claim[]): string | undefined {
   if (chosen.some((old) => current.some(({ metadata }) => metadata.uid === old.metadata.uid))) return undefined;
   const names = chosen.map(({ metadata }) => metadata.name);
@@ -89,7 +95,10 @@ function selectClaims(claims: readonly Claim[], pods: readonly string[]): readon
   return claims.filter((claim) => pods.length === 0 || pods.includes(podName(claim)));
 }
 
-/** In a merge patch, null removes the annotation. The UID keeps the patch from reaching a newer claim of that name. */
+/**
+ * Returns the write that sets or removes a claim's renewal annotation. In a merge patch, null removes the annotation.
+ * The UID prevents the patch from applying to a newer claim with the same name.
+ */
 function renewAnnotationWrite(claim: Claim, value: string | undefined): Write {
   const { metadata } = claim;
   const { [ANNOTATIONS.renew]: _previous, ...others } = metadata.annotations ?? {};

@@ -9,7 +9,7 @@ import { reportFiles } from "../report/report-files.ts";
 import type { OpenSession } from "../session.ts";
 import { collectStatusInputs } from "./status.ts";
 
-/** `kubectl kvorum report CLUSTER`. */
+/** Registers `kubectl kvorum report CLUSTER`. */
 export function addReport(program: Command, open: OpenSession): void {
   program
     .command("report")

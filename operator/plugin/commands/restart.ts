@@ -9,7 +9,10 @@ import type { OpenSession } from "../session.ts";
 
 const FAILURE_REASONS = ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"] as const;
 
-/** `kubectl kvorum restart CLUSTER`. It writes what `kubectl rollout restart` writes, and the operator restarts the pods. */
+/**
+ * Registers `kubectl kvorum restart CLUSTER`. The command sets the same annotation as `kubectl rollout restart`, and
+ * the operator restarts the pods.
+ */
 export function addRestart(program: Command, open: OpenSession): void {
   const command = program
     .command("restart")

@@ -30,7 +30,7 @@ interface Flags extends ChangeFlags {
   readonly size?: string;
 }
 
-/** `kubectl kvorum restore CLUSTER`. */
+/** Registers `kubectl kvorum restore CLUSTER`. */
 export function addRestore(program: Command, open: OpenSession): void {
   const command = program
     .command("restore")
@@ -83,7 +83,7 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   });
 }
 
-/** The cluster that was backed up, if it still exists and the user may read it. */
+/** Returns the cluster that was backed up, if it still exists and the user may read it. */
 async function findOriginalCluster(session: Session, name: string, flags: Flags): Promise<EtcdCluster | undefined> {
   const { sourceNamespace: namespace = session.namespace, sourceUid } = flags;
   const cluster = await session.client.find(clusterKind, { namespace, name }).catch((error: unknown) => {
@@ -93,14 +93,20 @@ async function findOriginalCluster(session: Session, name: string, flags: Flags)
   return cluster && (sourceUid ?? cluster.metadata.uid) === cluster.metadata.uid ? cluster : undefined;
 }
 
-/** The operator names the objects' fields as the remedy, and this command sets those fields from its flags. */
+/**
+ * Adds this command's flags to a failure message. The operator's remedy names fields of the objects, which this command
+ * sets from those flags.
+ */
 function withFlagAdvice({ state, message }: Progress): Progress {
   const mentionsSource = state === "Failed" && /fromArchive|clusterUID|check namespace/.test(message);
   const flags = "This command names the source with --source-namespace, --source-uid and --source-cluster-id";
   return { state, message: mentionsSource ? `${message}. ${flags}` : message };
 }
 
-/** A point in time is first rebuilt as an EtcdBackup, which the EtcdRestore waits for. */
+/**
+ * Returns the EtcdRestore's source, and any objects to create for it. A point in time is first rebuilt as an
+ * EtcdBackup, which the EtcdRestore waits for.
+ */
 async function buildRestoreSource(
   session: Session,
   cluster: string,
@@ -116,7 +122,7 @@ async function buildRestoreSource(
   return { source: { backupRef: { name: metadata.name } }, writes: [{ kind: backupKind, object }] };
 }
 
-/** Undefined if the operator has to find the newest backup in a store. */
+/** Returns the EtcdBackup to restore, or undefined if the operator has to find the newest backup in a store. */
 async function chooseBackup(session: Session, cluster: string, flags: Flags): Promise<EtcdBackup | undefined> {
   if ((flags.store ?? flags.sourceNamespace ?? flags.sourceUid) !== undefined) return undefined;
   const stored = (await session.list(backupKind)).filter(({ metadata, status }) => {
@@ -132,7 +138,10 @@ async function chooseBackup(session: Session, cluster: string, flags: Flags): Pr
     .toSorted((a, b) => Date.parse(b.status?.completedAt ?? "") - Date.parse(a.status?.completedAt ?? ""))[0];
 }
 
-/** A backup of one member or volume may lack acknowledged writes. The final backup of a deleted cluster does not. */
+/**
+ * Checks whether a backup has every write that was acknowledged before it was taken. A backup of one member or volume
+ * may lack some, unless it is the final backup of a deleted cluster.
+ */
 function hasEveryWrite({ metadata, spec, status }: EtcdBackup): boolean {
   const isFinal = metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
   if (spec.fromArchive) return false;
@@ -166,13 +175,13 @@ function describeDataLoss(
   return `This replaces the data of ${name} with ${backupDescription}. ${lost} ${outage}`;
 }
 
-/** How far an EtcdRestore is. */
+/** Returns the progress of an EtcdRestore. */
 export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
   const { phase, message = "", restoredRevision = 0 } = status;
   if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
   if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
-  // The status may have further sentences, about the data that an in-place restore has replaced.
+  // The status message may have further sentences about the data that an in-place restore replaced.
   const sentences = [
     `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on`,
     ...message.split(". ").slice(1),

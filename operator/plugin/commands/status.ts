@@ -9,7 +9,7 @@ import type { OpenSession, Session } from "../session.ts";
 import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
 import { statusText, type Paint } from "../status/status-text.ts";
 
-/** `kubectl kvorum status CLUSTER`. It reads no Secret. */
+/** Registers `kubectl kvorum status CLUSTER`. The command reads no Secret. */
 export function addStatus(program: Command, open: OpenSession): void {
   program
     .command("status")
@@ -21,13 +21,13 @@ export function addStatus(program: Command, open: OpenSession): void {
       const inputs = await collectStatusInputs(session, await session.cluster(name));
       const summary = clusterSummary(inputs);
       const { stdout } = session.streams;
-      // styleText adds no colour unless the stream is a terminal that supports it.
+      // styleText adds no color unless the stream is a terminal that supports it.
       const paint: Paint = (style, text) => styleText(style, text, { stream: stdout });
       stdout.write(output ? serialize(summary, output) : statusText(summary, inputs.nowMs, paint));
     });
 }
 
-/** Gathers what the summary is made of. Only the EtcdCluster is essential, so a user with fewer permissions sees less. */
+/** Collects the inputs of the summary. Only the EtcdCluster is required, so a user with fewer permissions sees less. */
 export async function collectStatusInputs(session: Session, cluster: EtcdCluster): Promise<StatusInputs> {
   const { name } = cluster.metadata;
   const [pods, schedules] = await Promise.all([

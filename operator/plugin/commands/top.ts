@@ -20,7 +20,7 @@ interface Flags extends AccessFlags {
   readonly output?: OutputFormat;
 }
 
-/** `kubectl kvorum top CLUSTER`. */
+/** Registers `kubectl kvorum top CLUSTER`. */
 export function addTop(program: Command, open: OpenSession): void {
   const command = program
     .command("top")

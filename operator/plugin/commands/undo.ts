@@ -23,7 +23,7 @@ interface Flags extends AccessFlags {
   readonly output?: OutputFormat;
 }
 
-/** `kubectl kvorum undo CLUSTER`. */
+/** Registers `kubectl kvorum undo CLUSTER`. */
 export function addUndo(program: Command, open: OpenSession): void {
   const command = program
     .command("undo")
@@ -67,8 +67,8 @@ async function undo(session: Session, name: string, flags: Flags): Promise<void>
 }
 
 /**
- * Connects to the cluster of `--from`. That cluster has its own CA, so the certificate of `--secret` is not valid there.
- * A first read tells its refusals from those of the cluster that is written to.
+ * Connects to the cluster of `--from`. That cluster has its own CA, so the certificate of `--secret` is not valid
+ * there. An initial read distinguishes its access errors from those of the target cluster.
  */
 async function sourceClient(session: Session, name: string, flags: Flags, cleanUp: DisposableStack): Promise<Client> {
   const { fromSecret: secret, fromAsRoot, asRoot, prefix } = flags;

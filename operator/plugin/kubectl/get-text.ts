@@ -2,13 +2,13 @@ import { AgentPool } from "../../kube/agent-pool.ts";
 import type { Connection } from "../../kube/connection.ts";
 import { openExchange, readBody } from "../../kube/http-exchange.ts";
 
-/** A response of the API server that is not decoded. */
+/** An undecoded response from the API server. */
 export interface TextResponse {
   readonly status: number;
   readonly text: string;
 }
 
-/** Sends one GET, without retries. Only `signal` limits its time. */
+/** Sends one GET request, without retries. It has no timeout other than `signal`. */
 export async function getText(connection: Connection, path: string, signal: AbortSignal): Promise<TextResponse> {
   const url = new URL(connection.server.replace(/\/$/, "") + path);
   const credentials = await connection.credentials();

@@ -8,7 +8,7 @@ import { kubectlFlags, type ConnectionFlags } from "./kubectl-flags.ts";
 const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 const MAX_KUBECONFIG_BYTES = 64 * 2 ** 20;
 
-/** What the chosen context of the kubeconfig names. */
+/** The server and namespace of the selected kubeconfig context. */
 export interface KubectlContext {
   readonly server: string | undefined;
   readonly namespace: string | undefined;
@@ -38,7 +38,10 @@ export async function kubectlContext(flags: ConnectionFlags): Promise<KubectlCon
   };
 }
 
-/** In a pod with a service account, kubectl uses the pod's namespace unless the context names one. */
+/**
+ * Returns the pod's namespace if the plugin runs in a pod with a service account. kubectl uses that namespace unless
+ * the context names one.
+ */
 export function podNamespace(environment: NodeJS.ProcessEnv, serviceAccount: string): string | undefined {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port, POD_NAMESPACE: namespace } = environment;
   if (!host || !port || !existsSync(join(serviceAccount, "token"))) return undefined;
@@ -46,7 +49,10 @@ export function podNamespace(environment: NodeJS.ProcessEnv, serviceAccount: str
   return namespace || (existsSync(file) ? readFileSync(file, "utf8").trim() : undefined);
 }
 
-/** `--minify` would refuse a context whose user is not defined, although kubectl connects with it. */
+/**
+ * Runs `kubectl config view`. It omits `--minify`, which would reject a context whose user is not defined, although
+ * kubectl can connect with it.
+ */
 async function viewConfig(flags: ConnectionFlags): Promise<Kubeconfig | undefined> {
   const args = ["config", "view", "--output=json", ...kubectlFlags({ ...flags, context: "" })];
   try {

@@ -7,7 +7,7 @@ export interface ConnectionFlags {
   readonly asGroup?: readonly string[];
 }
 
-/** The arguments that make a kubectl process use the same API server and identity as the plugin. */
+/** Returns the arguments that make a kubectl process use the same API server and identity as the plugin. */
 export function kubectlFlags({ kubeconfig, context, as, asGroup = [] }: ConnectionFlags): readonly string[] {
   const singleValueFlags = Object.entries({ kubeconfig, context, as }).flatMap(([name, value]) =>
     value ? [`--${name}=${value}`] : [],

@@ -16,7 +16,10 @@ import type { KubectlContext } from "./kubectl-context.ts";
 const MAX_FOLDER_PATH_BYTES = 70;
 /** A login that takes longer is probably waiting for the user. */
 const SLOW_LOGIN_MS = 5000;
-/** kubectl logs each failed request in this form. The response has the same text, and the plugin reports that. */
+/**
+ * Matches the lines that kubectl logs for failed requests. The response has the same text, and the plugin reports that
+ * instead.
+ */
 const LOG_LINES = /^[EIW]\d{4} [\d:.]+ +\d+ \w+\.go:\d+\] .*\n/gm;
 
 /** The standard input for a kubectl process. kubectl lets a login helper read it only if it is a terminal. */
@@ -41,10 +44,10 @@ export class KubectlProxy implements Connection {
     this.#folder = mkdtempSync(join(parent, "kubectl-kvorum-"));
     const options = { keepAlive: true, socketPath: join(this.#folder, "api") };
     this.#agent = new Agent(options);
-    // Other commands of kubectl read a server without a scheme as plain HTTP, but the proxy does not.
+    // Other kubectl commands treat a server without a scheme as plain HTTP, but the proxy does not.
     const scheme = server && !server.includes("://") ? [`--server=http://${server}`] : [];
     const proxyArgs = [`--unix-socket=${options.socketPath}`, "--disable-filter", "--append-server-path", ...scheme];
-    // It stays in the plugin's process group, because a login helper may open the controlling terminal.
+    // The proxy stays in the plugin's process group, because a login helper may open the controlling terminal.
     this.#child = spawn("kubectl", ["proxy", ...flags, ...proxyArgs], { stdio: [kubectlInput(), "pipe", "pipe"] });
     this.#child.once("exit", () => this.#exited.abort());
     process.on("exit", this.close);
@@ -67,7 +70,9 @@ export class KubectlProxy implements Connection {
     }
   }
 
-  /** Whether the login printed something or took long. Another kubectl process may then need the user too. */
+  /**
+   * Whether the login printed something or was slow. If so, another kubectl process may also need input from the user.
+   */
   get isLoginInteractive(): boolean {
     return this.#isLoginInteractive;
   }
@@ -88,7 +93,10 @@ export class KubectlProxy implements Connection {
     rmSync(this.#folder, { recursive: true, force: true });
   };
 
-  /** Until kubectl listens, its standard error is kept as the reason for a failure. Afterwards it is shown. */
+  /**
+   * Waits until the proxy listens. Until then, its standard error is captured to explain a failure. Afterward, it is
+   * shown to the user.
+   */
   async #waitUntilListening(stderr: NodeJS.WritableStream): Promise<void> {
     const child = this.#child;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -105,7 +113,7 @@ export class KubectlProxy implements Connection {
     child.stderr.setEncoding("utf8").on("data", capture);
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       if (text.includes("Starting to serve")) return resolve();
-      // For a user without credentials, kubectl asks here for a name and a password.
+      // If the user has no credentials, kubectl prompts here for a username and a password.
       if (isatty(0)) show(text);
     });
     child.once("error", ({ message }) => fail(message));
@@ -115,7 +123,9 @@ export class KubectlProxy implements Connection {
     show(printed);
   }
 
-  /** kubectl logs in at the first request. That request has no time limit, because it may wait for the user. */
+  /**
+   * Sends the first request, which makes kubectl log in. That request has no timeout, because it may wait for the user.
+   */
   async #logIn(stderr: NodeJS.WritableStream): Promise<void> {
     const timer = setTimeout(() => {
       if (!this.#isLoginInteractive) stderr.write("waiting for kubectl to log in and reach the API server\n");

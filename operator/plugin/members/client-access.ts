@@ -13,7 +13,7 @@ export interface AccessFlags {
   readonly member?: string;
   readonly asRoot?: true;
   readonly secret?: string;
-  /** What precedes `as-root` and `secret` in the names of the flags, if it is not `--`. */
+  /** The prefix of the flags `as-root` and `secret`, for messages. Defaults to `--`. */
   readonly flagPrefix?: string;
 }
 
@@ -24,7 +24,10 @@ export interface Certificate {
   readonly key: Buffer;
 }
 
-/** How a client on this machine reaches the members. Disposing of it stops the port-forwards. */
+/**
+ * The endpoints and certificate with which a client on this machine reaches the members. Disposing of it stops the
+ * port-forwards.
+ */
 export interface ClientAccess extends Disposable {
   /** Followers come first. */
   readonly endpoints: readonly string[];
@@ -57,7 +60,7 @@ export async function clientAccess(session: Session, cluster: EtcdCluster, flags
   return { endpoints, certificate, [Symbol.dispose]: forwards[Symbol.dispose] };
 }
 
-/** What to add to an error that authentication may have caused. */
+/** Returns advice to append to an error that authentication may have caused. */
 export function loginAdvice(
   { metadata: { name }, status }: EtcdCluster,
   { asRoot, secret, flagPrefix = "--" }: AccessFlags,
@@ -70,7 +73,10 @@ export function loginAdvice(
   return `${name} has authentication on: if the request was denied, ${remedy}`;
 }
 
-/** A pod that is not ready is used only if it is named, or if no pod is ready. */
+/**
+ * Selects the pods to connect to, followers first. A pod that is not ready is used only if `member` names it, or if no
+ * pod is ready.
+ */
 function selectPods(
   cluster: EtcdCluster,
   pods: readonly MemberPod[],

@@ -4,14 +4,14 @@ import { clientHost } from "../../types/names.ts";
 import type { Session } from "../session.ts";
 import { clientAccess, type AccessFlags } from "./client-access.ts";
 
-/** A client of the cluster. `cleanUp` closes it and its port-forwards. */
+/** Creates a client for the cluster. `cleanUp` closes it and its port-forwards. */
 export async function etcdClient(
   session: Session,
   cluster: EtcdCluster,
   flags: AccessFlags,
   cleanUp: DisposableStack,
 ): Promise<Client> {
-  // Most commands need no gRPC.
+  // Load the client on demand, because most commands need no gRPC.
   const { Client } = await import("../../../server/client/client.ts");
   const { endpoints, certificate } = cleanUp.use(await clientAccess(session, cluster, flags));
   const tls = certificate && { ...certificate, serverName: clientHost(cluster.metadata) };

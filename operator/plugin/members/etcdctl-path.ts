@@ -4,10 +4,10 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { PluginError } from "../plugin-error.ts";
 
-/** The program that fetches the pinned etcdctl: beside the bundle, or else in a checkout. */
+/** The possible paths of the script that fetches the pinned etcdctl: beside the bundle, or in a checkout. */
 const FETCHERS = ["./tools/pinned-etcdctl.js", "../../../tools/pinned-etcdctl.ts"];
 
-/** The etcdctl on the PATH, or else the pinned one, which is fetched once. */
+/** Returns the path of the etcdctl on the PATH, or else of the pinned one, which is fetched once. */
 export function etcdctlPath(): string {
   const folders = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
   return folders.map((folder) => join(folder, "etcdctl")).find(isExecutable) ?? pinnedEtcdctl();

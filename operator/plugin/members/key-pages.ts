@@ -1,7 +1,10 @@
 import type { Client } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
 
-/** A page aims at this size. It starts small and at most doubles, because the next values may be much larger. */
+/**
+ * The target size of a page. The number of keys per page starts small and at most doubles each time, because later
+ * values may be much larger.
+ */
 const PAGE_BYTES = 4 * 2 ** 20;
 const FIRST_PAGE_KEYS = 8;
 const MAX_PAGE_KEYS = 500;
@@ -14,13 +17,16 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The range of all keys with a prefix. */
+/** Returns the range of all keys with a prefix. */
 export function prefixRange(prefix: string): KeyRange {
   const bytes = Buffer.from(prefix);
   return { key: bytes.length > 0 ? bytes : Uint8Array.of(0), rangeEnd: prefixEnd(bytes) };
 }
 
-/** Reads a range page by page. Without a revision, each page has its own, so a compaction cannot end a long scan. */
+/**
+ * Reads a range page by page. If no revision is given, each page is read at the current one, so a compaction cannot
+ * interrupt a long scan.
+ */
 export async function* readPages(
   client: Client,
   range: KeyRange & { readonly revision?: bigint; readonly serializable?: boolean },

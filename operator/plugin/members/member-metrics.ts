@@ -7,7 +7,7 @@ import { forwardPorts } from "./port-forward.ts";
 
 const SCRAPE_TIMEOUT_MS = 5000;
 
-/** The members' metrics in Prometheus' text format, by pod, and why any are missing. */
+/** The members' metrics in Prometheus' text format, by pod, and the errors for any that are missing. */
 export interface Scrapes {
   readonly texts: ReadonlyMap<string, string>;
   readonly failures: readonly string[];
@@ -28,7 +28,7 @@ export async function scrapeMembers(session: Session, pods: readonly MemberPod[]
   return { texts, failures };
 }
 
-/** The value of a metric that has no labels. */
+/** Returns the value of a metric that has no labels. */
 export function gauge(metrics: string | undefined, name: string): number | undefined {
   return seriesValue(metrics ?? "", name);
 }

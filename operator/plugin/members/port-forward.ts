@@ -5,13 +5,13 @@ import type { MemberPod, Session } from "../session.ts";
 
 const START_TIMEOUT_MS = 10_000;
 
-/** A local port that leads to a port of one pod. */
+/** A local port that is forwarded to a port of one pod. */
 export interface Forward {
   readonly pod: MemberPod;
   readonly port: number;
 }
 
-/** The forwards that started, and why the others did not. Disposing of it stops them. */
+/** The port-forwards that started, and the errors of those that did not. Disposing of it stops them. */
 export interface Forwards extends Disposable {
   readonly open: readonly Forward[];
   readonly failures: readonly string[];
@@ -32,7 +32,7 @@ export async function forwardPorts(session: Session, pods: readonly MemberPod[],
   const started: Promise<Forward>[] = [];
   for (const pod of running) {
     started.push(forward(session, pod, port, stops));
-    // Each kubectl logs in for itself, and the user can answer only one at a time.
+    // Each kubectl process logs in separately, and the user can respond to only one prompt at a time.
     if (session.isLoginInteractive) await Promise.allSettled(started);
   }
   const results = await Promise.allSettled(started);
@@ -47,7 +47,7 @@ export async function forwardPorts(session: Session, pods: readonly MemberPod[],
 
 function forward(session: Session, pod: MemberPod, port: number, stops: (() => void)[]): Promise<Forward> {
   const target = [`--namespace=${session.namespace}`, `pod/${pod.metadata.name}`, `:${String(port)}`];
-  // In a process group of its own, it survives Ctrl-C until etcdctl has released its locks.
+  // kubectl runs in its own process group, so that it survives Ctrl-C until etcdctl has released its locks.
   const child = spawn("kubectl", [...session.kubectlFlags, "port-forward", "--address=127.0.0.1", ...target], {
     stdio: [kubectlInput(), "pipe", "pipe"],
     detached: true,
@@ -76,7 +76,10 @@ function forward(session: Session, pod: MemberPod, port: number, stops: (() => v
   });
 }
 
-/** `kubectl` may be a wrapper script, whose child would keep the port and the pipes open. */
+/**
+ * Kills the child's whole process group. `kubectl` may be a wrapper script, whose child would keep the port and the
+ * pipes open.
+ */
 function killGroup({ pid, exitCode }: ChildProcess): void {
   try {
     if (pid !== undefined && exitCode === null) process.kill(-pid, "SIGKILL");

@@ -2,7 +2,7 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 
 const REDACTED = "(redacted)";
 
-/** The log fields whose text the programs choose themselves. Any other field may quote a client. */
+/** The log fields whose text comes from the server or the operator itself. Any other field may contain client data. */
 const SAFE_FIELDS: ReadonlySet<string> = new Set([
   "level",
   "ts",
@@ -47,7 +47,7 @@ export function redactedLog(
     .join("");
 }
 
-/** An object without the places in which users and other tools put free text: annotations and environment values. */
+/** Redacts the parts of an object in which users and other tools put free text: annotations and environment values. */
 export function redactedObject(object: KubeObject): unknown {
   return JSON.parse(JSON.stringify(object), (name, value: unknown) => {
     if (name === "managedFields") return undefined;
@@ -58,7 +58,7 @@ export function redactedObject(object: KubeObject): unknown {
   });
 }
 
-/** A message without the log line that it quotes after a container's exit code, and without logins in URLs. */
+/** Redacts credentials in URLs, and the log line that a message quotes after a container's exit code. */
 export function redactedText(text: string): string {
   return withoutPassword(text).replaceAll(/(exit code \d+): .*/g, `$1: ${REDACTED}`);
 }
@@ -80,7 +80,7 @@ function redactedVariable(variable: { readonly value?: string }): object {
   return variable.value === undefined ? variable : { ...variable, value: REDACTED };
 }
 
-/** The URL of a proxy or an endpoint may hold a login. */
+/** Redacts the credentials that the URL of a proxy or an endpoint may contain. */
 function withoutPassword(text: string): string {
   return text.replaceAll(/:\/\/[^\s/@]{1,512}@/g, `://${REDACTED}@`);
 }

@@ -27,7 +27,10 @@ const MAX_LOG_BYTES = 64 * 2 ** 20;
 const LOG_TIMEOUT_MS = 60_000;
 const DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container";
 
-/** The kinds that carry the cluster's label. Secrets are never read. Nor are EtcdUsers, whose permissions name keys. */
+/**
+ * The kinds that carry the cluster's label. The report never reads Secrets. It also omits EtcdUsers, because their
+ * permissions contain key names.
+ */
 const LABELED_KINDS: readonly ResourceKind[] = [
   statefulSetKind,
   podKind,
@@ -38,7 +41,7 @@ const LABELED_KINDS: readonly ResourceKind[] = [
   jobKind,
 ];
 
-/** Collects the files of a bug report, by their paths. What cannot be read is listed in `missing.txt`. */
+/** Collects the files of a bug report, by path. Anything that cannot be read is listed in `missing.txt`. */
 export async function reportFiles(session: Session, inputs: StatusInputs): Promise<ReadonlyMap<string, string>> {
   const report = new Report(session, inputs.cluster);
   const { files, missing } = report;
@@ -82,7 +85,10 @@ class Report {
     );
   }
 
-  /** The operator's entries about other clusters are left out, and so are those about users, which name keys. */
+  /**
+   * Adds the operator's logs. Entries about other clusters are omitted. So are entries about users, because they
+   * contain key names.
+   */
   async addOperatorLogs(): Promise<void> {
     const { namespace, name } = this.#cluster.metadata;
     const shouldInclude = (entry: Record<string, unknown>): boolean =>
@@ -137,7 +143,10 @@ class Report {
     return objects;
   }
 
-  /** A report matters most when things are broken, so one failure must not end it. */
+  /**
+   * Runs a read, and records a failure in `missing`. A report matters most when things are broken, so one failure must
+   * not abort it.
+   */
   async #attempt<T>(description: string, read: () => Promise<T>): Promise<T | undefined> {
     try {
       return await read();

@@ -9,7 +9,7 @@ import { gauge, type Scrapes } from "../members/member-metrics.ts";
 import type { MemberPod } from "../session.ts";
 import { findProblems, type Problem } from "./problems.ts";
 
-/** What `status` has read. */
+/** The objects and metrics that the `status` command has read. */
 export interface StatusInputs {
   readonly cluster: EtcdCluster;
   readonly pods: readonly MemberPod[];
@@ -19,7 +19,7 @@ export interface StatusInputs {
   readonly nowMs: number;
 }
 
-/** One member. A figure that is not known is undefined. */
+/** The summary of one member. An unknown value is undefined. */
 export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "healthy"> {
   readonly role: MemberStatus["role"];
   readonly node: string | undefined;
@@ -52,7 +52,7 @@ export interface ClusterSummary {
   readonly archive: ArchiveStatus | undefined;
   readonly members: readonly MemberSummary[];
   readonly problems: readonly Problem[];
-  /** Why some figures come from the cluster's status instead of from the members. */
+  /** The reasons why some values come from the cluster's status instead of from the members. */
   readonly warnings: readonly string[];
 }
 
@@ -103,7 +103,10 @@ function memberSummary(inputs: StatusInputs, member: MemberStatus): MemberSummar
   };
 }
 
-/** Only figures of the same moment can be compared, so the status is used only if no member's metrics were read. */
+/**
+ * Returns the number of committed entries that a member has not applied. Only values from the same moment can be
+ * compared, so the status is used only if no member's metrics were read.
+ */
 function memberLag({ scrapes, cluster }: StatusInputs, { name, raftIndex, role }: MemberStatus): number | undefined {
   const isLive = scrapes.texts.size > 0;
   const applied = isLive ? gauge(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;

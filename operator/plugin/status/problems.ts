@@ -12,11 +12,11 @@ const RUNBOOK = "; see docs/runbooks/";
 export interface Problem {
   readonly reason: string;
   readonly message: string;
-  /** Undefined if the message says what to do. */
+  /** Undefined if the message already includes the remedy. */
   readonly remedy: string | undefined;
 }
 
-/** The conditions that mean trouble when they have this status, the worst first. */
+/** The conditions that indicate a problem when they have this status, the most severe first. */
 const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["status"]])[] = [
   ["Available", "False"],
   ["RecoveryPossible", "True"],
@@ -26,10 +26,12 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["BackupReady", "False"],
   ["Paused", "True"],
 ];
-/** Reasons that such a condition has while nothing is wrong, or that `backupProblems` explains. */
+/**
+ * The reasons that such a condition can have while nothing is wrong, and those that `backupProblems` already explains.
+ */
 const IGNORED_REASONS = new Set(["AsWanted", "Hibernated", "NotFounded", "VolumesGrowing", "NoBackupYet"]);
 
-/** Lists what is wrong with a cluster, and what to do about it. */
+/** Lists a cluster's problems and their remedies. */
 export function findProblems(
   cluster: EtcdCluster,
   schedules: readonly EtcdBackupSchedule[] | undefined,
@@ -97,7 +99,10 @@ function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBacku
   });
 }
 
-/** A takeover needs more members than the old etcd has, which is usually an even number. */
+/**
+ * Reports an even number of members, except during a takeover. A takeover needs more members than the old etcd has,
+ * which usually makes the number even.
+ */
 function sizeProblems({ spec: { replicas }, status }: EtcdCluster): readonly Problem[] {
   const message = evenSizeWarning(replicas);
   if (message === undefined || isTakingOver(status)) return [];

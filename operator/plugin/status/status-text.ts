@@ -2,7 +2,7 @@ import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { formatBytes, relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
 
-/** Adds a colour or a style to text, if the terminal shows it. */
+/** Adds a color or a style to text, if the terminal supports it. */
 export type Paint = (style: "bold" | "green" | "red" | "yellow", text: string) => string;
 
 const UNKNOWN = "-";

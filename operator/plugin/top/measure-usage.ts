@@ -5,7 +5,7 @@ import { PrefixCounter, type PrefixUsage } from "./prefix-counter.ts";
 
 const COUNT_TIMEOUT_MS = 30_000;
 
-/** What to measure. */
+/** The options of `measureUsage`. */
 export interface UsageQuery {
   readonly prefix: string;
   readonly depth: number;
@@ -18,7 +18,7 @@ export interface UsageQuery {
 export async function measureUsage(client: Client, query: UsageQuery): Promise<readonly PrefixUsage[]> {
   const range = prefixRange(query.prefix);
   const counter = new PrefixCounter(Buffer.byteLength(query.prefix), query.depth);
-  // A refusal shows here at once, while a watch would retry.
+  // This read fails immediately if access is denied, whereas a watch would retry.
   const { count, header } = await client.kv.range(
     { ...range, countOnly: true, serializable: true },
     { timeoutMs: COUNT_TIMEOUT_MS },

@@ -1,6 +1,6 @@
 import { printable } from "../output.ts";
 
-/** Further prefixes are counted together, so that memory stays bounded whatever the keys look like. */
+/** Prefixes beyond this limit are counted together, so that memory stays bounded for any set of keys. */
 const MAX_PREFIXES = 10_000;
 const SLASH = 0x2f;
 
@@ -8,9 +8,9 @@ const SLASH = 0x2f;
 export interface PrefixUsage {
   readonly prefix: string;
   keys: number;
-  /** The keys and their current values, without history. */
+  /** The size of the keys and their current values, without history. */
   bytes: number;
-  /** Puts and deletions. */
+  /** The number of puts and deletions. */
   writes: number;
 }
 
@@ -47,7 +47,7 @@ export class PrefixCounter {
     return row;
   }
 
-  /** A prefix ends with a slash, so it never includes the key's last segment. */
+  /** Returns the length of a key's prefix. A prefix ends with a slash, so it never includes the key's last segment. */
   #prefixEnd(key: Uint8Array): number {
     let end = this.#baseBytes + Number(key[this.#baseBytes] === SLASH);
     for (let segment = 0; segment < this.#depth; segment++) {

@@ -7,7 +7,10 @@ import type { Session } from "../session.ts";
 
 const TIMEOUT_MS = 60_000;
 
-/** The revision that a cluster had at a time. Members do not record times, so it asks the cluster's archiver. */
+/**
+ * Returns the revision that a cluster had at a time. It queries the cluster's archiver, because members do not record
+ * times.
+ */
 export async function revisionAt(session: Session, cluster: string, time: string): Promise<number> {
   const pods = await session.list(podKind, { [LABELS.cluster]: cluster, [LABELS.component]: ARCHIVER_COMPONENT });
   using forwards = await forwardPorts(session, pods, PORTS.metrics);

@@ -8,25 +8,28 @@ const [EQUAL, MOD_REVISION] = [0, 2];
 const CALL_OPTIONS = { timeoutMs: 30_000 };
 
 /**
- * How a key of the past differs from the present.
- * - Missing: it has been deleted.
- * - Changed: it has another value.
- * - Leased: it is missing or changed, but had a lease. It belonged to a client's session, so it is never written.
+ * Describes how a key's current state differs from its earlier state.
+ * - Missing: the key has been deleted.
+ * - Changed: the key has a different value.
+ * - Leased: the key is missing or changed, but had a lease. It belonged to a client's session, so it is never written.
  */
 export interface Difference {
   readonly kind: "Missing" | "Changed" | "Leased";
   readonly past: StoredKey;
-  /** The revision of the present key, or 0 if there is none. */
+  /** The current key's modification revision, or 0 if the key does not exist. */
   readonly modRevision: bigint;
 }
 
-/** Where the keys of the past are read. Revision 0 means the client's present. */
+/** The client and revision from which the earlier keys are read. Revision 0 means that cluster's current revision. */
 export interface PastSource {
   readonly client: Client;
   readonly revision: number;
 }
 
-/** Compares the keys below a prefix, in order. It holds one page of each side. Keys that were created since are no difference. */
+/**
+ * Compares the earlier and current keys below a prefix, in key order. It holds one page of each in memory. Keys that
+ * were created later are ignored.
+ */
 export async function* differences(past: PastSource, present: Client, prefix: string): AsyncGenerator<Difference> {
   const range = prefixRange(prefix);
   const current = flattenPages(readPages(present, range));

@@ -3,7 +3,7 @@ import { storeAgents, type StoreNetwork } from "../store-agents.ts";
 
 const IDLE_TIMEOUT_MS = 30_000;
 
-/** How to connect to Azure. */
+/** The network settings for connections to Azure. */
 export interface AzureNetwork extends StoreNetwork {
   readonly idleTimeoutMs?: number | undefined;
 }
@@ -13,7 +13,10 @@ interface RequestQueue {
   addRequest(request: ClientRequest, ...options: readonly unknown[]): void;
 }
 
-/** An agent for one URL that fails a request when its connection is idle for too long. The Azure SDK has no such limit. */
+/**
+ * Creates an agent for one URL that fails a request when its connection is idle for too long. The Azure SDK has no such
+ * timeout.
+ */
 export function azureAgent(url: string, network: AzureNetwork): Agent {
   const { idleTimeoutMs = IDLE_TIMEOUT_MS } = network;
   const { httpAgent, httpsAgent } = storeAgents(network, idleTimeoutMs);

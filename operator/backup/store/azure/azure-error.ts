@@ -16,7 +16,7 @@ const CREDENTIALS: Diagnosis = {
 const CONTAINER: Diagnosis = { fault: "Invalid", advice: "create the container, or correct its name in the store" };
 const LOCATION: Diagnosis = { fault: "Invalid", advice: "check the store's account, container and endpoint" };
 
-/** By the error codes of the Blob service and of Node. */
+/** The diagnoses by the error codes of the Blob service and of Node. */
 const BY_CODE: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("azure"),
   ENOTFOUND: { fault: "Unavailable", advice: "if this persists, correct the store's account or endpoint" },
@@ -41,7 +41,7 @@ const BY_CODE: Readonly<Record<string, Diagnosis>> = {
   BlobArchived: { fault: "Archived", advice: "rehydrate the blob from the archive tier, or use another backup" },
   BlobImmutableDueToPolicy: { fault: "AccessDenied", advice: "wait until the container's retention period has passed" },
   Md5Mismatch: RETRY,
-  // The SDK's codes for a failure without a code of its own, and for a response that was cut short.
+  // The SDK uses these codes for a failure that has no code of its own, and for a truncated response.
   REQUEST_SEND_ERROR: RETRY,
   PARSE_ERROR: RETRY,
 };
@@ -50,7 +50,7 @@ const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   400: LOCATION,
   401: CREDENTIALS,
   403: CREDENTIALS,
-  // A missing blob has a code, so this response may come from any web server.
+  // The response for a missing blob has an error code, so a plain 404 may come from any web server.
   404: LOCATION,
   408: RETRY,
   429: RETRY,
@@ -72,7 +72,7 @@ export function azureStoreError(error: unknown, request: StoreRequest): unknown 
   const diagnosis =
     (code !== undefined && !isUnparsedErrorResponse && diagnoseCode(code)) || diagnoseStatus(statusCode);
   if (!diagnosis) return error;
-  // The further lines hold a request ID and a time, which would change the condition at every attempt.
+  // The remaining lines hold a request ID and a time, which would change the condition at every attempt.
   const [firstLine = ""] = isUnparsedErrorResponse ? [] : message.split("\n");
   const reasonParts = [
     code === undefined || isUnparsedErrorResponse ? `status ${String(statusCode)}` : code,

@@ -16,7 +16,10 @@ const UNREACHABLE: Diagnosis = {
   advice: "if this persists, check that the Job can reach Microsoft Entra ID",
 };
 
-/** A credential that exchanges the token of the pod's ServiceAccount for access tokens. Its failures are StoreErrors. */
+/**
+ * Creates a credential that exchanges the token of the pod's ServiceAccount for access tokens. It throws a StoreError
+ * if the exchange fails.
+ */
 export function azureIdentity(network: AzureNetwork): TokenCredential {
   const missing = REQUIRED_VARIABLES.filter((name) => !process.env[name]);
   if (missing.length > 0) {
@@ -28,14 +31,16 @@ export function azureIdentity(network: AzureNetwork): TokenCredential {
   const credential = new WorkloadIdentityCredential({
     agent: azureAgent("https:", network),
     retryOptions: { maxRetries: 0 },
-    // The webhook names the authority, and the public cloud's discovery service is out of reach in other clouds.
+    // The webhook sets the Entra authority host, and the public cloud's discovery service is unreachable from other
+    // clouds.
     disableInstanceDiscovery: true,
   });
   return {
     getToken: (scopes, options) =>
       credential.getToken(scopes, options).catch((error: unknown) => {
         const message = error instanceof Error ? error.message : String(error);
-        // Entra ID gives every refusal such a code. The rest of its message holds IDs that differ at every attempt.
+        // Entra ID includes an AADSTS code in every rejection. The rest of its message holds IDs that differ at every
+        // attempt.
         const entraError = /AADSTS\d+: .*?(?= Trace ID:|\r|\n|$)/.exec(message)?.[0];
         const request = { description: "Microsoft Entra ID", operation: "requesting an access token" };
         throw failedRequest(request, entraError ?? message, entraError === undefined ? UNREACHABLE : REFUSED, error);

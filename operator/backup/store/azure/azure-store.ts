@@ -16,14 +16,14 @@ import { alreadyExists, requireExactLength } from "../store-diagnosis.ts";
 import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "../upload-parts.ts";
 
-/** The metadata entry by which a retry recognizes the blob that its own first attempt has committed. */
+/** The metadata key by which a retry recognizes a blob that an earlier attempt of the same upload committed. */
 const UPLOAD_ID = "kvorumupload";
 
-/** Where a container is, and who may use it. */
+/** The location of a container, and the credential for it. */
 export interface AzureOptions extends AzureNetwork, PartLimits {
   readonly account: string;
   readonly container: string;
-  /** The URL of the account's Blob service. Defaults to that in Azure's public cloud. */
+  /** The URL of the account's Blob service. Defaults to the URL in Azure's public cloud. */
   readonly endpoint: string | undefined;
   readonly credential: { readonly accountKey: string } | TokenCredential;
 }
@@ -38,7 +38,7 @@ export class AzureStore implements ObjectStore {
 
   constructor(options: AzureOptions, dependencies: RetryDependencies) {
     const { account, container, credential, endpoint = `https://${account}.blob.core.windows.net` } = options;
-    // The rest of such a URL may be a SAS token, so the message leaves it out.
+    // The URL's query may be a SAS token, so the error message omits the URL.
     if (!/^https?:\/\/[^/?#@]+(?:\/[^?#]*)?$/.test(endpoint))
       throw new StoreError("Invalid", "the store's endpoint must have the form https://host, without a query");
     const service = endpoint.replace(/\/$/, "");
@@ -79,7 +79,7 @@ export class AzureStore implements ObjectStore {
     return this.#request(operation, async () => {
       const blob = this.#container.getBlobClient(key);
       const { readableStreamBody: body } = await blob.download(position, length, { maxRetryRequests: 0 });
-      // The SDK reports a response that was cut short with an error that has no code.
+      // The SDK reports a truncated response with an error that has no code.
       const bytes = body === undefined ? undefined : await buffer(body).catch(() => undefined);
       return requireExactLength({ description: this.description, operation }, bytes ?? new Uint8Array(), length);
     });
@@ -118,7 +118,7 @@ export class AzureStore implements ObjectStore {
   }
 
   async delete(key: string): Promise<void> {
-    // Azure refuses to delete a blob and keep its snapshots.
+    // Azure refuses to delete a blob unless its snapshots are deleted too.
     await this.#request(`deleting ${key}`, () =>
       this.#container.getBlobClient(key).deleteIfExists({ deleteSnapshots: "include" }),
     );
@@ -128,7 +128,10 @@ export class AzureStore implements ObjectStore {
     this.#agent.destroy();
   }
 
-  /** Returns the block's ID. The IDs of a blob must have one length, and must differ from those of a concurrent upload. */
+  /**
+   * Stages one block and returns its ID. All block IDs of a blob must have the same length, and must differ from those
+   * of a concurrent upload.
+   */
   async #stage(blob: BlockBlobClient, uploadId: string, { number, body, operation }: Part): Promise<string> {
     const id = btoa(`${uploadId}${String(number).padStart(6, "0")}`);
     const options = { transactionalContentMD5: hash("md5", body, "buffer") };

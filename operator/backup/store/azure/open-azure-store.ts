@@ -13,7 +13,7 @@ import { readMountedText } from "../../mounts/mounted-text.ts";
 export interface AzureFlags {
   readonly azureAccount?: string | undefined;
   readonly azureEndpoint?: string | undefined;
-  /** Holds the account's key. If undefined, the Job uses its workload identity. */
+  /** The folder that holds the account key. If undefined, the Job uses its workload identity. */
   readonly azureCredentialsFolder?: string | undefined;
   readonly azureCaFile?: string | undefined;
   readonly azureProxy?: string | undefined;

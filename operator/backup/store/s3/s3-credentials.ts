@@ -5,13 +5,13 @@ import { JobError } from "../../job/job-error.ts";
 import type { JobDependencies } from "../../job/job-dependencies.ts";
 import { readMountedText } from "../../mounts/mounted-text.ts";
 
-/** Who may use a bucket. */
+/** The access keys for a bucket. */
 export interface S3Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
 }
 
-/** The keys of a bucket, out of the folder where kubelet has mounted the store's Secret. */
+/** Reads a bucket's access keys from the folder where the kubelet has mounted the store's Secret. */
 export async function readMountedCredentials(dependencies: JobDependencies, folder: string): Promise<S3Credentials> {
   const keys = await awaitMounted(dependencies, folder, async () => {
     const accessKeyId = await readMountedText(dependencies.disk, join(folder, CREDENTIAL_KEYS.accessKeyId));

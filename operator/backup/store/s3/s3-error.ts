@@ -20,7 +20,7 @@ const REGION: Diagnosis = { fault: "Invalid", advice: "correct the store's regio
 const BUCKET: Diagnosis = { fault: "Invalid", advice: "create the bucket, or correct its name in the store" };
 const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store" };
 
-/** By S3's own error codes, which servers share, and by the names that the system and the SDK give. */
+/** The diagnoses by S3's error codes, which compatible servers share, and by the error names of Node and the SDK. */
 const BY_NAME: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("s3"),
   NoSuchKey: NOT_FOUND,
@@ -66,14 +66,14 @@ const BY_NAME: Readonly<Record<string, Diagnosis>> = {
   RequestTimeout: RETRY,
   TimeoutError: RETRY,
   OperationAborted: RETRY,
-  // Somebody cleaned up an upload under way; begun anew, it can end well.
+  // The upload was cleaned up while it was in progress. A new upload can succeed.
   NoSuchUpload: RETRY,
   IncompleteBody: RETRY,
   BadDigest: RETRY,
   XAmzContentSHA256Mismatch: RETRY,
 };
 
-/** For servers that give no code, as all do in the answer to HEAD. */
+/** The diagnoses for responses without an error code. A response to a HEAD request never has one. */
 const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   301: REGION,
   307: REGION,
@@ -83,7 +83,7 @@ const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
     fault: "AccessDenied",
     advice: "check the credentials in the store's Secret, or the role of its ServiceAccount",
   },
-  // An object that is not there has a code; this may be any web server.
+  // The response for a missing object has an error code, so a plain 404 may come from any web server.
   404: { fault: "Invalid", advice: "check the store's endpoint, bucket and credentials" },
   408: RETRY,
   412: ALREADY_EXISTS,
@@ -91,7 +91,10 @@ const BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   507: FULL,
 };
 
-/** What an error of the S3 client means. Errors that came from no server and no network are bugs and stay as they are. */
+/**
+ * Translates an error of the S3 client. An error that came from neither a server nor the network is a bug, and is
+ * returned unchanged.
+ */
 export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   if (!(error instanceof Error)) return error;
   const { names, status } = errorIdentifiers(error);
@@ -117,7 +120,7 @@ function diagnoseStatus(status: number | undefined, names: readonly string[]): D
   return BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
 }
 
-/** The names that an error goes by, the most telling first, and the status of the answer if there was one. */
+/** Returns an error's codes and names, the most specific first, and the HTTP status if there was a response. */
 function errorIdentifiers(error: Error): { readonly names: readonly string[]; readonly status: number | undefined } {
   const { code, Code, $metadata } = error as {
     readonly code?: unknown;

@@ -10,23 +10,26 @@ import { alreadyExists, requireExactLength } from "../store-diagnosis.ts";
 import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import type { PartLimits } from "../upload-parts.ts";
 
-/** A connection that does not come, or on which nothing moves, is given up and made anew. */
+/** A connection that is not established in time, or that stays idle, is closed and retried. */
 const CONNECT_TIMEOUT_MS = 5000;
 const IDLE_TIMEOUT_MS = 30_000;
-/** The signature needs one; servers other than Amazon's take this one or look away. */
+/** Request signing needs a region. Servers other than Amazon's accept this one or ignore the region. */
 const DEFAULT_REGION = "us-east-1";
 /** Google Cloud Storage defines `If-None-Match` only for reads, and supports no preconditions in multipart uploads. */
 const GOOGLE_ENDPOINT = /\.googleapis\.com(?::\d+)?\/?$/i;
 
-/** Where a bucket is and who may use it. */
+/** The location of a bucket, and the credentials for it. */
 export interface S3Options extends StoreNetwork, PartLimits {
   readonly bucket: string;
-  /** Amazon's own for the region if undefined. */
+  /** Defaults to Amazon's endpoint for the region. */
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
-  /** The bucket in the path instead of in the host's name: what most servers other than Amazon's want. */
+  /** Whether to put the bucket in the path instead of the host name. Most servers other than Amazon's require this. */
   readonly forcePathStyle: boolean;
-  /** If undefined, what the SDK finds by itself: the role of the pod's ServiceAccount, or what a person's shell has. */
+  /**
+   * If undefined, the SDK finds credentials itself, such as the role of the pod's ServiceAccount or those in a user's
+   * shell.
+   */
   readonly credentials: S3Credentials | ReturnType<typeof tokenCredentials> | undefined;
 }
 
@@ -53,9 +56,10 @@ export class S3Store implements ObjectStore {
       region: region ?? DEFAULT_REGION,
       forcePathStyle,
       ...(credentials && { credentials }),
-      // Ours: it knows which request may be made again and tells of it.
+      // Disable the SDK's retries. `withRetries` decides which requests can be retried, and logs each retry.
       maxAttempts: 1,
-      // Checksums in trailers are Amazon's newest habit, which other servers refuse; the whole object has its SHA-256.
+      // Amazon's SDK sends trailing checksums by default, and other servers reject them. The whole object is covered by
+      // its SHA-256.
       requestChecksumCalculation: "WHEN_REQUIRED",
       responseChecksumValidation: "WHEN_REQUIRED",
       requestHandler: {
@@ -64,7 +68,7 @@ export class S3Store implements ObjectStore {
         ...storeAgents(options),
       },
     });
-    // The SDK adds this query parameter, which is not part of the S3 API. Google rejects parameters that it does not know.
+    // The SDK adds this query parameter, which is not part of the S3 API. Google rejects unknown parameters.
     this.#client.middlewareStack.add(
       (next) => (args) => {
         delete (args.request as { query: { "x-id"?: string } }).query["x-id"];
@@ -75,7 +79,7 @@ export class S3Store implements ObjectStore {
   }
 
   async put(key: string, source: Parameters<ObjectStore["put"]>[1]): Promise<{ readonly parts: number }> {
-    // Not every server knows the condition that comes with the upload, and some look away.
+    // Check first, because some servers reject or ignore the upload's `If-None-Match` condition.
     if (await this.head(key)) throw alreadyExists(this.description, key);
     const { bucket, endpoint = "", partBytes, partsInFlight } = this.#options;
     const upload = new S3Upload({
@@ -102,7 +106,10 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  /** By a GET of one byte: the answer to a HEAD has no words for why it is refused. */
+  /**
+   * Looks up an object with a GET of one byte, because the response to a HEAD request has no body that explains a
+   * failure.
+   */
   async head(key: string): Promise<StoredObject | undefined> {
     try {
       return await this.#request(`looking up ${key}`, async () => {
@@ -166,7 +173,7 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** There is no first byte. */
+/** Checks whether a request for the first byte failed because the object is empty. */
 function isEmptyObject({ cause }: StoreError): boolean {
   return cause instanceof Error && cause.name === "InvalidRange";
 }

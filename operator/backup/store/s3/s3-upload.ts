@@ -27,8 +27,9 @@ export interface S3UploadOptions extends PartLimits {
 }
 
 /**
- * Puts one object: small ones at once, others in parts, of which some are under way at a time. A part whose connection is
- * cut is sent again from the source; if it cannot be sent, the upload is aborted and no object appears.
+ * Uploads one object. A small object is sent in one request, and a larger one in parts, several at a time. If a part's
+ * connection is closed, the part is resent from the source. If it cannot be sent, the upload is aborted and no object
+ * is created.
  */
 export class S3Upload {
   readonly #options: S3UploadOptions;
@@ -84,8 +85,9 @@ export class S3Upload {
   }
 
   /**
-   * Makes the request that lets the object appear, on the condition that there is none. A server that does not know the
-   * condition is asked without: it was looked for before. A second attempt may find what the first one has made.
+   * Sends the request that creates the object, on the condition that it does not exist yet. If the server does not
+   * support the condition, the request is sent without it, because `S3Store.put` has already checked for the object. A
+   * retry may find the object that an earlier attempt created, which counts as success.
    */
   async #createIfAbsent(operation: string, send: (condition: { readonly IfNoneMatch?: "*" }) => Promise<unknown>) {
     let hasCondition = this.#options.isConditional;
@@ -108,7 +110,9 @@ export class S3Upload {
     return head?.ContentLength === source.size;
   }
 
-  /** What an upload of this very object left behind that was killed: nobody else would ever remove its parts. */
+  /**
+   * Aborts incomplete uploads of this key that a killed Job left behind. Nothing else would ever remove their parts.
+   */
   async #abortIncompleteUploads(): Promise<void> {
     const { client, bucket, key, dependencies } = this.#options;
     try {
@@ -137,7 +141,10 @@ export class S3Upload {
   }
 }
 
-/** A bucket with Object Lock refuses an upload without a checksum, and Content-MD5 is the one that every server knows. */
+/**
+ * Adds the length and checksum to a request body. A bucket with Object Lock rejects an upload without a checksum, and
+ * Content-MD5 is the one that every server supports.
+ */
 function payload(Body: Uint8Array): { Body: Uint8Array; ContentLength: number; ContentMD5: string } {
   return { Body, ContentLength: Body.length, ContentMD5: hash("md5", Body, "base64") };
 }

@@ -4,14 +4,14 @@ import { JobError } from "../../job/job-error.ts";
 import { readMountedText } from "../../mounts/mounted-text.ts";
 import { storeAgents, type StoreNetwork } from "../store-agents.ts";
 
-/** It answers out of its memory: one that says nothing for so long is not well. */
+/** An STS server responds from memory, so one that is silent for this long is unhealthy. */
 const TIMEOUT_MS = 10_000;
 
-/** Who gives keys for a token. */
+/** The settings for exchanging a token for credentials. */
 export interface TokenExchange extends StoreNetwork {
-  /** URL of a server that knows AssumeRoleWithWebIdentity, such as MinIO's. */
+  /** The URL of a server that supports AssumeRoleWithWebIdentity, such as MinIO's. */
   readonly stsEndpoint: string;
-  /** Kubelet renews what is in it. */
+  /** The file with the token. The kubelet renews its content. */
   readonly tokenFile: string;
   readonly timeoutMs?: number;
 }
@@ -19,8 +19,9 @@ export interface TokenExchange extends StoreNetwork {
 type Credentials = ReturnType<typeof fromWebToken>;
 
 /**
- * Keys for a while, which an STS server gives for the token of a pod's ServiceAccount. The SDK asks anew before they end.
- * Each request is made once: whoever makes a request to the store again asks for keys again, and says so in the log.
+ * Returns a provider of temporary credentials, which an STS server issues for the token of the pod's ServiceAccount.
+ * The SDK requests new ones before they expire. The STS request is not retried here, because a retry of the store
+ * request also requests credentials again, and is logged.
  */
 export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentials {
   const { stsEndpoint, tokenFile, timeoutMs = TIMEOUT_MS } = exchange;
@@ -28,7 +29,7 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
   return async (properties) => {
     const webIdentityToken = await readMountedText(disk, tokenFile);
     if (webIdentityToken === undefined) throw new JobError("InvalidArguments", `no token found at ${tokenFile}`);
-    // MinIO goes by the token alone, and refuses a role that it does not know.
+    // MinIO uses only the token, and rejects an unknown role.
     const withoutRole = { roleArn: undefined as unknown as string };
     const requestHandler = {
       connectionTimeout: timeoutMs,
@@ -45,14 +46,15 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
     try {
       return await requestCredentials(properties);
     } catch (error) {
-      // It would read as if the store had said it. What else the error has decides what comes next.
+      // Name the STS server, or the error would seem to come from the store. The error's other fields are kept, because
+      // they determine how it is handled.
       if (error instanceof Error) error.message = `${stsEndpoint} returned no credentials: ${error.message}`;
       throw error;
     }
   };
 }
 
-/** The SDK puts a slash behind the path of an endpoint, which MinIO's operator does not know. */
+/** Removes the trailing slash that the SDK appends to the endpoint's path. MinIO's operator does not accept it. */
 const exactPath: NonNullable<Parameters<typeof fromWebToken>[0]["clientPlugins"]>[number] = {
   applyToStack: (stack) => {
     stack.add(

@@ -11,23 +11,23 @@ import { podModes, desiredTls } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 
-/** So long an answer counts that agrees with the spec. Each costs the members an entry of their log. */
+/** How long a result that agrees with the spec is cached. Each query adds an entry to the members' Raft log. */
 export const AUTH_CACHE_TTL_MS = 60_000;
 
-/** What members said, and of which data. */
+/** Whether the members reported authentication as enabled, and the cluster ID that this applies to. */
 export interface AuthState {
   readonly isOn: boolean;
   readonly clusterId: string | undefined;
 }
 
-/** What the question is asked with. */
+/** The dependencies of `observeAuth`. */
 export interface AuthDependencies extends Pick<ControllerDependencies, "clock" | "informers"> {
   readonly clients: MemberClients;
   readonly cache: ExpiringCache<AuthState>;
 }
 
 /**
- * Asks the members whether authentication is enabled, but only if planning needs to know: when the spec sets it, or
+ * Queries the members for whether authentication is enabled, but only if planning needs it: when the spec sets it, or
  * when members are about to stop accepting certificates. Without a certificate, the operator could not even disable
  * authentication.
  */
@@ -47,9 +47,10 @@ export async function observeAuth(
   if (!isNeeded) return undefined;
   const nowMs = clock.monotonicMs();
   const cached = cache.get(metadata.uid, nowMs);
-  // A restore in place brings data from another time.
+  // An in-place restore replaces the data, so a result for another cluster ID does not apply.
   const cachedIsOn = cached?.clusterId === status?.clusterID ? cached?.isOn : undefined;
-  // Before TLS goes it has to be known that authentication is off; that it is still on may be old. Without TLS it is not turned on.
+  // Disabling TLS requires a fresh result that authentication is off, while a cached "on" is good enough to keep TLS.
+  // Without TLS the operator does not enable authentication, so a cached result is good enough there too.
   const canUseCache = losesTls ? cachedIsOn === true && desired !== false : lacksTls || cachedIsOn === desired;
   const isOn = cachedIsOn !== undefined && canUseCache ? cachedIsOn : await queryAuthEnabled(clients, probes);
   if (isOn !== undefined && isOn !== cachedIsOn) cache.set(metadata.uid, { isOn, clusterId: status?.clusterID }, nowMs);
@@ -66,7 +67,10 @@ export async function observeAuth(
   };
 }
 
-/** The cluster with what has just been learned: TLS may go as soon as authentication is known to be off. */
+/**
+ * Returns the cluster with the observed authentication state in its status, so that TLS can be disabled as soon as
+ * authentication is known to be off.
+ */
 export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined): EtcdCluster {
   if (auth?.isOn === undefined) return cluster;
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isOn } } };

@@ -9,7 +9,7 @@ import { observedClaim, type ClusterObjects, type StoredClaim } from "../cluster
 import { objectEvents, type StoredEvent } from "./object-events.ts";
 import { claimRenewal } from "./observe-storage.ts";
 
-/** The longest quotation of a provider's message. A condition has to hold one for each claim. */
+/** The length to which a storage provider's message is truncated. A condition has to hold one for each claim. */
 const MAX_MESSAGE_LENGTH = 300;
 /** Matches the types of a claim's conditions, and the reasons of its events, that concern an unfinished expansion. */
 const EXPANSION_REGEXP = /^(?!.*Successful).*(Resiz|Expand)/;
@@ -73,7 +73,10 @@ function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: read
   };
 }
 
-/** A provider that retries alternates between a normal event and a warning, and only the warning has the cause. */
+/**
+ * Describes the latest warning, or else the latest event. A provider that retries alternates between a normal event and
+ * a warning, and only the warning has the cause.
+ */
 function eventReport(events: readonly StoredEvent[]): string | undefined {
   const event = events.findLast(({ type }) => type === "Warning") ?? events.at(-1);
   return event && formatReason(event.reason ?? "", event.note);

@@ -40,8 +40,9 @@ export async function observeClusterDeletion(
 }
 
 /**
- * The garbage collector removes the owner references and then its finalizer, possibly before the operator looks. The dependents
- * are read from the API server, because their caches may be older than that of the cluster.
+ * Checks whether the cluster is being deleted with `--cascade=orphan`. The garbage collector removes the owner
+ * references and then its finalizer, possibly before the operator observes it. The dependents are read from the API
+ * server, because their caches may be older than that of the cluster.
  */
 async function isOrphaning({ client }: ControllerDependencies, { metadata }: EtcdCluster): Promise<boolean> {
   const { name, namespace, finalizers = [] } = metadata;
@@ -74,7 +75,7 @@ function backupState(cluster: EtcdCluster, { spec, status }: EtcdBackup): Backup
   if (spec.fromVolume !== true) return { state: "Failed", message: "it was requested while members accepted writes" };
   switch (status?.phase) {
     case "Verified":
-      // The store of an early release does not name its cluster.
+      // A store written by an early release does not record its cluster ID, which then reads as "0".
       if (status.clusterID !== cluster.status?.clusterID && status.clusterID !== "0")
         return { state: "Unreadable", message: "the volume holds the data of another cluster" };
       if (status.raftIndex === undefined)

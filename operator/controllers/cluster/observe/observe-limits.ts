@@ -6,7 +6,10 @@ import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
 
-/** The limits on the members' data in the StatefulSet's pod template, and in the one that the spec asks for. */
+/**
+ * Observes the limits on the members' data, both in the StatefulSet's pod template and in the template that the spec
+ * requires.
+ */
 export function observeLimits(
   { spec }: EtcdCluster,
   objects: ClusterObjects,
@@ -27,12 +30,13 @@ export function observeLimits(
   return { ...applied, desiredLimits: { quotaBytes: quotaBytes(spec, change.preserved.quota), ...desiredMemory } };
 }
 
-/** What the operator sees of a cluster's members. `trouble` says why the StatefulSet cannot create a pod. */
+/** The observed state of a cluster's members. `problem` is the reason why the StatefulSet cannot create a pod. */
 type MemberState = Pick<Observation, "pods" | "members"> & { readonly problem: string | undefined };
 
 /**
- * The cluster that the pod template is made from. While the members' sizes are unknown, it has the template's quota and
- * memory limit in place of lower ones. Every other change goes through, because it may be a repair or a restore.
+ * Returns the cluster from which to build the pod template. While the members' sizes are unknown, it keeps the current
+ * template's quota and memory limit instead of lower ones. Every other change is applied, because it may be a repair or
+ * a restore.
  */
 export function withoutUncheckedLimits(
   cluster: EtcdCluster,
@@ -52,7 +56,8 @@ export function withoutUncheckedLimits(
     ...(keepsQuota && { server: { ...spec.server, quotaBackendBytes: String(quota) } }),
     ...(keepsMemory && { resources: { ...spec.resources, limits } }),
   };
-  // The template must not record the spec's generation as its source, or the rest would count as an operator upgrade.
+  // The template must not record the spec's generation as its source, or the postponed change would later count as an
+  // operator upgrade.
   const metadata = { ...cluster.metadata, generation: -(cluster.metadata.generation ?? 0) };
   return { ...cluster, metadata, spec: { ...spec, ...preserved } };
 }

@@ -31,7 +31,7 @@ export function observeRecovery(
   return { member: recovery.member, isCurrent: id !== undefined, backups, volumes };
 }
 
-/** The EtcdBackup that the current recovery has of that member, or of its volume. */
+/** Returns the EtcdBackup that the current recovery has requested for this member, or for its volume. */
 export function findSurvivorBackup(
   { informers }: ControllerDependencies,
   cluster: EtcdCluster,

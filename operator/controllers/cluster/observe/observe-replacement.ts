@@ -7,7 +7,10 @@ import type { EtcdRestore } from "../../../types/restore/etcd-restore.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
-/** Observes whether a restore in place is requested or in progress for the cluster. Undefined if it is neither. */
+/**
+ * Observes whether an in-place restore is requested or in progress for the cluster. Returns undefined if neither is the
+ * case.
+ */
 export function observeReplacement(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -25,7 +28,7 @@ export function observeReplacement(
   return { isRequested, begun: { isAbandoned, canRollBack: restoring.formerClusterID !== undefined } };
 }
 
-/** The restore in place that waits for the cluster to begin with it; the oldest of several. */
+/** Returns the oldest in-place restore that is waiting for the cluster to start it. */
 export function pendingInPlaceRestore(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

@@ -15,8 +15,8 @@ type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
 
 /**
- * Observes the restore of a backup into the first member's volume. Undefined if the cluster does not bootstrap from a
- * backup, or already has its cluster id.
+ * Observes the restore of a backup into the first member's volume. Returns undefined if the cluster does not bootstrap
+ * from a backup, or already has its cluster ID.
  */
 export async function observeSeedRestore(
   dependencies: ObserverDependencies,
@@ -33,8 +33,8 @@ export async function observeSeedRestore(
 }
 
 /**
- * How the Job stands that fills the volume of a cluster's first member. What one of an earlier restore in place comes to says
- * nothing of this one: it is over, without a result.
+ * Returns the outcome of the Job that restores the first member's volume. A Job of an earlier in-place restore is
+ * irrelevant to the current one, so it counts as finished without a result.
  */
 export async function restoreJobOutcome(dependencies: ObserverDependencies, cluster: EtcdCluster): Promise<JobOutcome> {
   const pods = dependencies.informers.pods.byIndex(BY_CLUSTER, keyOf(cluster));
@@ -45,7 +45,7 @@ export async function restoreJobOutcome(dependencies: ObserverDependencies, clus
   return isEarlier && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
 }
 
-/** That Job, unless it is of an earlier cluster of that name. */
+/** Returns the cluster's restore Job, unless it belongs to an earlier cluster with the same name. */
 export function findRestoreJob({ informers }: Caches, { metadata }: EtcdCluster): StoredJob | undefined {
   const { name, namespace, uid } = metadata;
   const job = informers.jobs.get(keyText({ namespace, name: restoreJobName(name) }));

@@ -15,7 +15,10 @@ export function spaceSettings(
   };
 }
 
-/** The default is chosen when the cluster is founded, so an operator upgrade changes no stored cluster. */
+/**
+ * Returns the defragmentation mode. The default is chosen when the cluster is bootstrapped, so an operator upgrade
+ * changes no existing cluster.
+ */
 function defragmentMode(cluster: EtcdCluster): DefragmentMode {
   const { spec, status } = cluster;
   if (spec.maintenance?.defragment !== undefined) return spec.maintenance.defragment;

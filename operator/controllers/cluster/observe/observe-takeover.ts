@@ -24,7 +24,10 @@ export interface ObservedTakeOver {
   readonly clients: MemberClients;
 }
 
-/** Undefined unless a takeover is asked for or in progress. `known` is the member list, if one of our members has given it. */
+/**
+ * Observes the takeover. Returns undefined unless one is requested or in progress. `ownMemberList` is the member list,
+ * if one of this cluster's own members has returned it.
+ */
 export async function observeTakeOver(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -33,7 +36,7 @@ export async function observeTakeOver(
   const { metadata, spec, status } = cluster;
   const request = spec.bootstrap?.takeOver;
   const isBegun = isTakingOver(status);
-  // A restore in place removes the cluster ID for a while.
+  // An in-place restore removes the cluster ID temporarily.
   const hasOwnData =
     status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || status?.restoring !== undefined;
   if (!request || (!isBegun && (hasOwnData || spec.bootstrap?.adopt !== undefined))) return undefined;
@@ -80,7 +83,10 @@ export function sourceClient(
   return chosen && clients.of(chosen.clientUrl);
 }
 
-/** Without the Secret, the operator goes on without a login: uninstalling the source may have deleted it. */
+/**
+ * Returns clients with the source's credentials. If the Secret is missing, the operator continues without a login,
+ * because uninstalling the source may have deleted it.
+ */
 async function logIn(
   dependencies: ControllerDependencies,
   namespace: string,
@@ -97,7 +103,7 @@ async function logIn(
   return { clients: dependencies.members, problem };
 }
 
-/** The source's member list, or why there is none. */
+/** Returns the source's member list, or a message that explains why it is unavailable. */
 async function listSource(
   clients: MemberClients,
   { metadata, status }: EtcdCluster,
@@ -130,7 +136,7 @@ async function probe(
           message: `has no plain client URL in this namespace (${clientUrls.join(",")}): use "kubectl kvorum import" instead`,
         }
       : { kind: "Silent", message: "does not respond" };
-  // A member may also advertise a Service, through which another member answers.
+  // A member may also advertise a Service, through which another member responds.
   for (const [index, clientUrl] of urls.entries()) {
     const health = await memberHealth({ client: clients.of(clientUrl), peerUrl: "", version: "" });
     if (
@@ -146,7 +152,7 @@ async function probe(
   return { ...member, isNeighbor, source };
 }
 
-/** Whether the source has authentication enabled, and whether the login may change its members. */
+/** Checks whether the source has authentication enabled, and whether the login may change its members. */
 async function checkSourceAuth(
   clients: MemberClients,
   members: readonly Member[],

@@ -16,7 +16,7 @@ import { nextTls } from "../../tls/observe-tls.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "platform" | "clock">;
 
-/** With these reasons a cluster is not on its way, and nothing is wrong with that. */
+/** The reasons for which a cluster is not progressing although nothing is wrong. */
 const IDLE_REASONS: readonly string[] = ["AsWanted", "Hibernated", "Paused"] satisfies readonly ClusterReason[];
 
 /** Observes all clusters that an operator upgrade may have to roll, so that the plan can roll them one at a time. */
@@ -51,7 +51,7 @@ function fleetCluster(dependencies: Caches, cluster: EtcdCluster): readonly Flee
   ];
 }
 
-/** What is to become of the pod template of a cluster. */
+/** Determines whether and why a cluster's pod template has to change. */
 export function observeTemplate(
   dependencies: Caches,
   cluster: EtcdCluster,

@@ -28,7 +28,7 @@ import { isOwnerless } from "../../own-object.ts";
 export interface OrphanedObject {
   /** Its kind and name. */
   readonly label: string;
-  /** Makes it the cluster's, or deletes it so that the cluster can create its own. */
+  /** Adopts the object, or deletes it so that the cluster can create its own. */
   readonly reclaim: () => Promise<void>;
 }
 

@@ -16,7 +16,10 @@ export async function podCreationProblem(
   return creationFailure(client, "StatefulSet", set.metadata);
 }
 
-/** Why whoever makes pods could not make the last one; undefined if it could, or nothing is known. */
+/**
+ * Returns why a StatefulSet or Job failed to create its latest pod. Returns undefined if it succeeded, or if no event
+ * reports on it.
+ */
 export async function creationFailure(
   client: ControllerDependencies["client"],
   kind: "StatefulSet" | "Job",

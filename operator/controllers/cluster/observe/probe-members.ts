@@ -31,8 +31,8 @@ export interface ProbeDependencies extends Pick<ControllerDependencies, "request
 }
 
 /**
- * Probes the process in a pod: asks its peer port for its identity and, if it is running, checks its health. A response
- * from another pod that has taken over the address counts as Unreachable.
+ * Probes the process in a pod: fetches its identity from the peer port and, if it is running, checks its health. A
+ * response from another pod that has taken over the address counts as Unreachable.
  */
 export async function probePod(
   { members, requestPeer, podVersions }: ProbeDependencies,
@@ -91,8 +91,8 @@ export interface ProbedPod {
 }
 
 /**
- * Reads the member list linearizably from the running voters, healthy ones first. If the status records a cluster id,
- * only members of that cluster are asked. Returns undefined if none of them has a quorum.
+ * Reads the member list linearizably from the running voters, healthy ones first. If the status records a cluster ID,
+ * only members of that cluster are queried. Returns undefined if none of them has a quorum.
  */
 export async function readMembers(
   clients: MemberClients,

@@ -9,8 +9,8 @@ import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
 
 /**
- * Adds to an observation what the API server says to the replacements of the pods and claims that the plan may delete
- * next. It asks only while every voter's pod is ready, because otherwise the plan takes no serving pod down.
+ * Dry-runs the replacements of the pods and claims that the plan may delete next, and adds any refusals to the
+ * observation. It does so only while every voter's pod is ready, because otherwise the plan takes no serving pod down.
  */
 export async function withDryRuns(
   client: KubeClient,
@@ -60,7 +60,9 @@ function withRefusal<T extends Pod | Claim>(observed: T, description: string, re
     : { ...observed, replacementRefusal: `the API server would reject ${description} (${refusal})` };
 }
 
-/** The pod that the StatefulSet controller would create. Admission policies may look at its owner and its labels. */
+/**
+ * Builds the pod that the StatefulSet controller would create. Admission policies may check its owner and its labels.
+ */
 function nextPod(set: StoredStatefulSet, { name, ordinal }: Pod): { readonly metadata: object; readonly spec: object } {
   const { template, serviceName } = set.spec ?? {};
   const { namespace, name: setName, uid } = set.metadata;
@@ -79,7 +81,10 @@ function nextPod(set: StoredStatefulSet, { name, ordinal }: Pod): { readonly met
   };
 }
 
-/** Init containers count in full. That can overstate the usage, but never blocks a restart that would succeed. */
+/**
+ * Returns a pod's quota usage. Init containers count in full, which can overstate the usage but never blocks a restart
+ * that would succeed.
+ */
 function podUsage({ spec }: StoredPod): QuotaUsage {
   return (resource) => {
     if (resource === "pods" || resource === "count/pods") return 1;

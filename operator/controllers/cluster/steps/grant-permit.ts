@@ -34,7 +34,7 @@ export async function grantSeed(
   );
 }
 
-/** Leave to go on as the member that the volume holds. */
+/** Sends the permit that lets a pod resume as the member whose data its volume holds. */
 export async function grantAdopt(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -53,7 +53,7 @@ export async function grantAdopt(
   await send(dependencies, cluster, permit, objects);
 }
 
-/** Leave to join as a learner that the members know already. */
+/** Sends the permit that lets a pod join as a learner that is already in the member list. */
 export async function grantJoin(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -64,7 +64,7 @@ export async function grantJoin(
     clusterId,
   }: { readonly objects: ClusterObjects; readonly members: readonly Member[]; readonly clusterId: HexId },
 ): Promise<void> {
-  // A successor has the place of the voter that it replaces: one entry for both.
+  // A successor has the same ordinal as the voter that it replaces, so they share one entry.
   const ordinals = new Set(members.flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
   const permit: Permit = {
     ...permitBase(dependencies, cluster, pod, podUid),

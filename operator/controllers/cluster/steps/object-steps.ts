@@ -108,7 +108,7 @@ export async function changeObjects(
   }
 }
 
-/** Runs `act`. Returns NotYet while an object of an earlier cluster of the same name awaits garbage collection. */
+/** Runs `action`. Returns NotYet while an object of an earlier cluster of the same name awaits garbage collection. */
 async function deferIfFormerObjectExists(action: () => Promise<void>): Promise<StepOutcome> {
   try {
     await action();

@@ -13,7 +13,7 @@ import { findSurvivorBackup } from "../observe/observe-recovery.ts";
 import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
 import { StepError } from "./step-error.ts";
 
-/** A step that begins, rolls back or finishes a restore in place. */
+/** A step that begins, rolls back or finishes an in-place restore. */
 export type InPlaceRestoreStep = BeginReplacement | AbandonReplacement | EndReplacement;
 
 const FAILPOINT_BY_STEP = {
@@ -22,13 +22,13 @@ const FAILPOINT_BY_STEP = {
   EndReplacement: "after-end-replacement",
 } as const;
 
-/** Whether the step is a `ReplacingStep`. */
+/** Checks whether the step is an `InPlaceRestoreStep`. */
 export function isInPlaceRestoreStep(step: Step): step is InPlaceRestoreStep {
   return Object.hasOwn(FAILPOINT_BY_STEP, step.kind);
 }
 
 /**
- * Begins, rolls back or finishes a restore in place. Each step is one status write, with the resourceVersion that the
+ * Begins, rolls back or finishes an in-place restore. Each step is one status write, with the resourceVersion that the
  * decision was based on as a precondition.
  */
 export async function executeRestoreInPlace(
@@ -43,7 +43,10 @@ export async function executeRestoreInPlace(
   return DONE;
 }
 
-/** Where another restore has not come to its end, its data are in the place of the former ones: there is no way back. */
+/**
+ * Returns the status that starts a restore. If another restore is unfinished, its data has already replaced the former
+ * data, so no rollback target is recorded.
+ */
 function startedStatus(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -80,7 +83,10 @@ function sourceFromRestore(dependencies: ControllerDependencies, cluster: EtcdCl
   return { restoreUID: restore.metadata.uid, storeRef, key, ...(sha256 !== undefined && { sha256 }) };
 }
 
-/** Named after the generation: a request that is withdrawn and written again must not take up the life that was given up. */
+/**
+ * Returns the source of a recovery. Its `restoreUID` includes the generation, so that a request that is withdrawn and
+ * then repeated does not resume the abandoned incarnation.
+ */
 function sourceFromSurvivor(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

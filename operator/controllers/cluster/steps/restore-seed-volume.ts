@@ -37,7 +37,7 @@ const KINDS: ReadonlySet<Step["kind"]> = new Set<SeedRestoreStep["kind"]>([
   "DeleteRestoreJob",
 ]);
 
-/** Whether the step is a `FillingStep`. */
+/** Checks whether the step is a `SeedRestoreStep`. */
 export function isSeedRestoreStep(step: Step): step is SeedRestoreStep {
   return KINDS.has(step.kind);
 }
@@ -64,7 +64,7 @@ export async function restoreSeedVolume(
       return DONE;
     case "DeleteRestoreJob": {
       const job = findRestoreJob(dependencies, cluster);
-      // Its pods end first, so that nothing writes into the volume any more when it is gone.
+      // Delete the pods first, so that none is still writing to the volume once the Job is gone.
       if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
       await failpoint("after-delete-restore-job");
       return DONE;
@@ -77,7 +77,7 @@ async function createClaim({ client, informers }: ControllerDependencies, cluste
   try {
     informers.claims.remember(await client.create(claimKind, desired));
   } catch (error) {
-    // Made before a crash, or somebody else's: the next look tells which.
+    // The claim was created before a crash, or it is foreign. The next reconcile determines which.
     if (!isFault(error, "AlreadyExists")) throw error;
     const existing = await client.find(claimKind, desired.metadata);
     if (existing?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(existing);
@@ -105,7 +105,8 @@ async function markRestored(
   { claimUid, revision }: MarkFilled,
   observed: Observed,
 ): Promise<void> {
-  // First: the member may serve, and lose its disk, before it is ever looked at.
+  // Record the revision first, because the member may serve clients and lose its disk before the operator ever observes
+  // it.
   if (revision !== undefined && revision > (cluster.status?.highestRevision ?? 0))
     await recordStatus(dependencies, cluster, { highestRevision: revision });
   const annotations = {

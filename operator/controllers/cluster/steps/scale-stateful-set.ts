@@ -33,13 +33,17 @@ export async function scaleStatefulSet(
   }
   if (live.spec?.replicas === replicas) return;
   const { namespace = "", name, resourceVersion } = live.metadata;
-  // The number was decided upon what was seen, which the cache may have left behind: another operator may have set another.
+  // The count is based on a cached observation that may be stale. The precondition fails if another operator has set a
+  // different count since.
   const patch = { metadata: { resourceVersion }, spec: { replicas } };
   const scaled = await dependencies.client.mergePatch(statefulSetKind, { namespace, name }, patch, SHORT_CALL_LIMITS);
   dependencies.informers.statefulSets.remember(scaled);
 }
 
-/** The settings that restart none of the existing pods, if there are any. Of several, the one with the largest quota. */
+/**
+ * Derives the settings from an existing pod that matches the spec, so that it need not restart. If several pods match,
+ * the one with the largest quota wins.
+ */
 function settingsFromPods(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,

@@ -17,8 +17,9 @@ const ANCHOR_NOTE =
   "Keeps the members running during a takeover, even if the EtcdCluster is deleted. The operator deletes it afterwards.";
 
 /**
- * Creates the anchor, and records the source in the status. A foreground deletion removes an EtcdCluster's objects before
- * its finalizer acts, but spares those that have another owner.
+ * Creates the anchor ConfigMap, a second owner for the cluster's objects, and records the source in the status. A
+ * foreground deletion removes an EtcdCluster's objects before its finalizer acts, but spares those that have another
+ * owner.
  */
 export async function beginTakeOver(
   dependencies: ControllerDependencies,
@@ -45,7 +46,10 @@ export async function beginTakeOver(
   return DONE;
 }
 
-/** Deletes the anchor, and records the end. A cluster that has given back is one that was never bootstrapped. */
+/**
+ * Deletes the anchor, and records that the takeover has ended. After a give-back, the status is reset to that of a
+ * cluster that was never bootstrapped.
+ */
 export async function endTakeOver(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
