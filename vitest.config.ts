@@ -2,8 +2,8 @@ import { defineConfig } from "vitest/config";
 import { LONG_SIMULATIONS } from "./tools/suites.ts";
 
 /**
- * Tests of the modules that get their clock, disk and network as arguments. They leave nothing behind in their
- * process, so they share it, and each module is loaded and compiled once.
+ * Tests of the modules that get their clock, disk and network as arguments. They leave no global state behind, so they
+ * share a process, and each module is loaded and compiled only once.
  */
 const SHARED_PROCESS_TESTS = [
   "test/unit/{api,apply,auth,backend,base,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
@@ -13,14 +13,14 @@ const SHARED_PROCESS_TESTS = [
 ];
 
 const common = {
-  // Ends what hangs; how fast a machine is does not fail a test.
+  // The timeout only catches hangs. A slow machine must not fail a test.
   testTimeout: 120_000,
   expect: { poll: { timeout: 20_000, interval: 20 } },
   pool: "forks",
   setupFiles: ["test/support/seed-properties.ts"],
 };
 
-/** `npm test`: needs Node alone, and judges no real time. test/tidy keeps it so. */
+/** `npm test`: needs only Node, and makes no assertions on real time. test/tidy enforces this. */
 export default defineConfig({
   test: {
     maxWorkers: 2,

@@ -1,7 +1,10 @@
 import { defineConfig } from "vitest/config";
 import { LONG_SIMULATIONS } from "./tools/suites.ts";
 
-/** The tests beyond `npm test`; a path selects a tier. Two files run at a time, since each starts servers and then mostly waits. */
+/**
+ * The tests that `npm test` does not run. A path selects a tier. Two files run at a time, because each starts servers
+ * and then mostly waits.
+ */
 export default defineConfig({
   test: {
     include: ["test/{tidy,integration,conformance,stores,timed,package}/**/*.test.ts", ...LONG_SIMULATIONS],

@@ -3,10 +3,13 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 
-/** It must know the API version that `@azure/storage-blob` sends. */
+/** This version must support the API version that `@azure/storage-blob` sends. */
 const AZURITE_VERSION = "3.37.0";
 
-/** The script of Azurite's Blob service. It has hundreds of packages, so it is installed in the cache on first use. */
+/**
+ * Returns the path of the script that runs Azurite's Blob service. Azurite depends on hundreds of packages, so it is
+ * installed into the cache on first use.
+ */
 export function azuriteScript(): string {
   const folder = join(cacheFolder(), `azurite-${AZURITE_VERSION}`);
   if (!existsSync(folder)) {

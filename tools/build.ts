@@ -7,14 +7,17 @@ import { COMMANDS, directLauncher, launcher, SERVER_FOLDER, writeLaunchers } fro
 import { repositoryRoot } from "./repository-root.ts";
 
 /**
- * `npm run build`: compiles to dist/, writes the executables to dist/bin, and the npm package for clients to
- * dist/packages/client. With `-- --no-check` types are not checked, in half the time: `npm run check` does that too. With
- * `-- --no-packages` the client package is left out. `-- --no-shell` builds for an image: the executables need a `node` on the PATH
- * instead of a shell, and the demo is left out.
+ * `npm run build`: compiles to dist/, and writes the executables to dist/bin and the client's npm package to
+ * dist/packages/client. Pass options after `--`:
+ *
+ * - `--no-check` skips type checking, which halves the build time. `npm run check` also checks the types.
+ * - `--no-packages` skips the client package.
+ * - `--no-shell` builds for an image. The executables then need `node` on the PATH instead of a shell, and the demo is
+ *   omitted.
  */
 const isForImage = process.argv.includes("--no-shell");
 const dist = join(repositoryRoot, "dist");
-/** Built beside and renamed: a build that fails leaves the last good one in place. */
+/** The build is written here and then renamed, so that a failed build leaves the last good one in place. */
 const stagingFolder = join(repositoryRoot, "dist.new");
 
 rmSync(stagingFolder, { recursive: true, force: true });
@@ -27,7 +30,7 @@ execFileSync(
     stdio: "inherit",
   },
 );
-// Generated code is JavaScript already, which the compiler does not copy.
+// The generated code is JavaScript, which the compiler does not copy.
 cpSync(join(repositoryRoot, "server/proto/gen"), join(stagingFolder, "server/proto/gen"), { recursive: true });
 if (!process.argv.includes("--no-packages")) {
   const { buildClientPackage } = await import("./client-package.ts");

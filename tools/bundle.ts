@@ -5,23 +5,29 @@ import { DECODED_DESCRIPTORS } from "./decoded-descriptors.ts";
 import { SERVER_FOLDER } from "./launcher.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
-/** A program that runs from few files. */
+/** A program that is bundled into a few files. */
 interface Program {
-  /** Its modules by the names of their files. */
+  /** The entry modules, keyed by output file name. */
   readonly entries: Readonly<Record<string, string>>;
-  /** Packages that stay where they are: they load native code or files beside their own, or few starts need them. */
+  /**
+   * Packages that are not bundled, because they load native code or neighboring files, or because they are rarely
+   * needed.
+   */
   readonly external: RegExp;
   readonly output: OutputOptions & { readonly dir: string };
 }
 
-/** Importing `node:http` reads all its exports, and the one for WebSockets loads `fetch` with its library. Asking for it does not. */
+/**
+ * Replaces imports of `node:http` with `process.getBuiltinModule`. An import reads all of the module's exports, and
+ * reading the WebSocket export loads `fetch` and its library.
+ */
 const HTTP_WITHOUT_FETCH: Plugin = {
   name: "http-without-fetch",
   resolveId: { order: "pre", handler: (id) => (id === "node:http" ? "\0http.cjs" : undefined) },
   load: (id) => (id === "\0http.cjs" ? 'module.exports = process.getBuiltinModule("http");' : undefined),
 };
 
-/** Of leveldown's twenty files one has to stay where it is: it looks for the native code beside itself. */
+/** Keeps leveldown's binding.js out of the bundle, because it locates the native code relative to its own path. */
 const NATIVE_LEVELDOWN: Plugin = {
   name: "native-leveldown",
   resolveId: {
@@ -31,7 +37,7 @@ const NATIVE_LEVELDOWN: Plugin = {
   },
 };
 
-/** Replaces the cipher with which age-encryption seals the content of a file. */
+/** Replaces the cipher with which age-encryption encrypts the content of a file. */
 function nativeChacha(folder: string): Plugin {
   return {
     name: "native-chacha",
@@ -45,7 +51,10 @@ function nativeChacha(folder: string): Plugin {
   };
 }
 
-/** TypeScript does not rewrite the extension of a dynamic import in a function with `using`, which would fail only when it runs. */
+/**
+ * Fails the build if compiled code still imports a `.ts` file. TypeScript does not rewrite the extension of a dynamic
+ * import in a function with `using`, and such an import would fail only at run time.
+ */
 const NO_SOURCE_IMPORTS: Plugin = {
   name: "no-source-imports",
   resolveId: {
@@ -56,13 +65,16 @@ const NO_SOURCE_IMPORTS: Plugin = {
   },
 };
 
-/** V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces. */
+/**
+ * Reduces the memory that the source text takes. V8 keeps the text of each file, at two bytes per character if any
+ * character needs two. Names and line breaks are preserved for stack traces.
+ */
 const COMPACT_OUTPUT: OutputOptions = {
   comments: { legal: true, annotation: false, jsdoc: false },
   minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
 };
 
-/** The executables, and the threads that they start from beside themselves. */
+/** The server's executables, and the worker threads that they load from the same folder. */
 const SERVER: Program = {
   entries: {
     etcd: "server/cli/etcd-main",
@@ -73,11 +85,13 @@ const SERVER: Program = {
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
   },
   external: /^(@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
-  // Only of scripts does V8 give the bytecode that it has made while they ran.
+  // CommonJS, because V8 can export the bytecode that it has compiled at run time only for scripts, not for ES modules.
   output: { dir: SERVER_FOLDER, format: "cjs", strict: true, dynamicImportInCjs: false },
 };
 
-/** The executable, and the two parts of it that `npm run suite -- operator-idle` starts with an API server of its own. */
+/**
+ * The operator's executable, and the two modules that `npm run suite -- operator-idle` runs against its own API server.
+ */
 const OPERATOR: Program = {
   entries: {
     "kvorum-operator": "operator/cli/main",
@@ -96,8 +110,9 @@ const COMMAND_LINE: Program = {
 };
 
 /**
- * Puts what was compiled into few files, in `lib` of the folder: where 800 modules are read one by one, a start takes half as long
- * again, and the member 14 MiB more. Server and operator share no file, so neither loads what only the other needs.
+ * Bundles the compiled code into a few files in the folder's `lib`. Loading 800 separate modules makes startup 50%
+ * slower and costs a member 14 MiB more memory. The server and the operator share no file, so neither loads code that
+ * only the other needs.
  */
 export async function bundle(folder: string): Promise<void> {
   for (const { entries, external, output } of [SERVER, OPERATOR, COMMAND_LINE]) {

@@ -2,7 +2,10 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { repositoryRoot } from "./repository-root.ts";
 
-/** `npm run check`: types, lint, format, layers and tidiness, all of them even if one fails. */
+/**
+ * `npm run check`: checks types, lint rules, formatting, module layers and repository conventions. All checks run even
+ * if one fails.
+ */
 const bin = (name: string): string => join(repositoryRoot, "node_modules/.bin", name);
 
 const STEPS: readonly (readonly [name: string, command: string, args: readonly string[]])[] = [

@@ -5,12 +5,15 @@ import { KVORUM_VERSION } from "../server/base/versions.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 /**
- * `node tools/client-package.ts`, and the last step of `npm run build`: makes the npm package @kvorum/client of server/client,
- * ready for `npm pack` and `npm publish`, in dist/packages/client.
+ * `node tools/client-package.ts`, and the last step of `npm run build`: builds the npm package @kvorum/client from
+ * server/client. The result in dist/packages/client is ready for `npm pack` and `npm publish`.
  */
 const SERVER = join(repositoryRoot, "server");
 
-/** What the package's main module exports: of each module all, or the names that are for users. */
+/**
+ * The exports of the package's main module. Each source module contributes either all of its exports or only the listed
+ * ones.
+ */
 const EXPORTS: Readonly<Record<string, readonly string[] | "all">> = {
   "client/client": "all",
   "client/calls": ["type CallOptions", "type DuplexStream", "type ResponseStream"],
@@ -31,15 +34,15 @@ const EXPORTS: Readonly<Record<string, readonly string[] | "all">> = {
   "client/timing": ["type Timing"],
 };
 
-/** Its packages at run time; their versions are those of the repository. */
+/** The package's runtime dependencies. Their versions come from the repository's package.json. */
 const DEPENDENCIES = ["@bufbuild/protobuf", "@grpc/grpc-js"] as const;
 
-/** Makes the package in a folder, which must not hold anything else. */
+/** Builds the package in a folder. Anything else in the folder is deleted. */
 export function buildClientPackage(folder: string, flags: readonly string[] = []): void {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   compile(folder, flags);
-  // Generated code is JavaScript already, which the compiler does not copy.
+  // The generated code is JavaScript, which the compiler does not copy.
   cpSync(join(SERVER, "proto/gen"), join(folder, "proto/gen"), { recursive: true });
   for (const path of globSync("**/*.d.ts", { cwd: folder })) rewriteImportExtensions(join(folder, path));
   const index = Object.entries(EXPORTS).map(([module, names]) => {
@@ -55,7 +58,7 @@ export function buildClientPackage(folder: string, flags: readonly string[] = []
   cpSync(join(repositoryRoot, "LICENSE"), join(folder, "LICENSE"));
 }
 
-/** Only what the exported modules import comes along. */
+/** Compiles only the exported modules and the modules that they import. */
 function compile(folder: string, flags: readonly string[]): void {
   const config = join(folder, "tsconfig.json");
   writeFileSync(
@@ -78,7 +81,10 @@ function compile(folder: string, flags: readonly string[]): void {
   rmSync(config);
 }
 
-/** Declarations keep the sources' names, which are not in the package. */
+/**
+ * Changes `.ts` to `.js` in the imports of a declaration file. The compiler keeps the source file names, but the
+ * package has no sources.
+ */
 function rewriteImportExtensions(path: string): void {
   const text = readFileSync(path, "utf8");
   writeFileSync(path, text.replaceAll(/(from |import\()"(\.[^"]*)\.ts"/g, '$1"$2.js"'));

@@ -7,13 +7,14 @@ import { NODE_FLAGS } from "./launcher.ts";
 
 const READY = "ready to serve client requests";
 const TIMEOUT_MS = 60_000;
-/** Sockets in the members' folder: no port has to be free. */
+/** Unix sockets in the members' working directory, so that the build needs no free port. */
 const PEER_URLS = { a: "unix://localhost:1", b: "unix://localhost:2" } as const;
 const CLIENT_URLS = { a: "unix://localhost:3", b: "unix://localhost:4" } as const;
 
 /**
- * Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/v8/tune-collector` sets none.
- * It ends with a build that is interrupted.
+ * Runs `etcd`, and saves its bytecode when the parent process sends a message. The bytecode is valid only under the V8
+ * flags in effect at startup, so the script prevents `host/v8/tune-collector` from setting any. The process exits if
+ * the build is interrupted.
  */
 const WARM_UP_SCRIPT = `
   require("node:v8").setFlagsFromString = globalThis.gc = () => {};
@@ -30,12 +31,12 @@ const WARM_UP_SCRIPT = `
   program.require("./etcd.js");`;
 
 /**
- * Leaves beside the bundled server the bytecode of what a member runs until it serves (`host/v8/compiled-program`): two members found a
- * cluster, and one is killed and started again.
+ * Saves the bytecode that a member runs during startup next to the bundled server (see `host/v8/compiled-program`). To
+ * exercise that code, two members bootstrap a cluster, and one of them is killed and restarted.
  */
 export async function compileAhead(programFolder: string): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), "kvorum-build-"));
-  // Without it the other one does not get ready, and says why.
+  // If member b fails to start, member a never becomes ready, and its log gives the reason.
   const peer = startMember("b", programFolder, cwd).on("error", () => {});
   try {
     for (let start = 0; start < 2; start++) {
@@ -63,7 +64,7 @@ function startMember(name: keyof typeof PEER_URLS, programFolder: string, cwd: s
     "--heartbeat-interval=20",
     "--election-timeout=200",
   ];
-  // Without the environment, whose ETCD_* and NODE_OPTIONS are meant for others.
+  // The environment is empty, because the caller's ETCD_* and NODE_OPTIONS are not meant for these members.
   return spawn(process.execPath, [...NODE_FLAGS, "--eval", WARM_UP_SCRIPT, programFolder, ...flags], {
     cwd,
     env: {},

@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 
-/** Tools that install packages of conda-forge, all with the same arguments. */
+/** Tools that can install conda-forge packages. They all accept the same arguments. */
 const TOOLS = ["micromamba", "mamba", "conda"] as const;
 
 /**
- * Hands over a folder with the programs of conda-forge packages (each `name=version`), in seconds where building them takes
- * minutes; it is gone afterwards. False if no tool for that is installed or the packages cannot be had.
+ * Installs conda-forge packages (each `name=version`) into a temporary folder, calls `use` with the folder of their
+ * programs, and then removes it. This takes seconds, whereas building the programs takes minutes. Returns false if none
+ * of the tools is installed or the installation fails.
  */
 export function withCondaPrograms(packages: readonly string[], use: (folder: string) => void): boolean {
   const tool = TOOLS.find(isInstalled);

@@ -21,10 +21,13 @@ import { parseSuiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run suite -- conformance`: etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. The cases that have to pass are
- * listed in test/conformance/etcd-SUITE.txt; one that fails or is missing from the run fails it. What only etcd's own
- * binary can pass is left out by test/conformance/etcd-SUITE-skip.txt, each with its reason. A case that the suite skips
- * by itself fails the run too, unless test/conformance/etcd-SUITE-self-skip.txt has its reason.
+ * `npm run suite -- conformance`: runs etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. Three
+ * files in test/conformance control a run:
+ *
+ * - etcd-SUITE.txt lists the cases that must pass. The run fails if one of them fails or is missing.
+ * - etcd-SUITE-skip.txt excludes the cases that only etcd's own binary can pass, each with a reason.
+ * - etcd-SUITE-self-skip.txt lists the cases that the suite skips by itself, each with a reason. Any other skip fails
+ *   the run.
  */
 const SUITES = ["common", "e2e", "common-3.7", "e2e-3.7"] as const;
 type Suite = (typeof SUITES)[number];
@@ -76,7 +79,7 @@ function run(suite: Suite): number {
     },
   });
   rmSync(folder, { recursive: true });
-  // The log would be an earlier run's.
+  // The suite could not run, so the log may be from an earlier run.
   if (status === 2) return 2;
   for (const { pattern, reason } of skipped) console.log(`left out ${pattern}: ${reason}`);
   return checkOutcomes(suite, parseSuiteOutcomes(readFileSync(log, "utf8")));
@@ -87,7 +90,10 @@ function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] 
   return existsSync(file) ? parseSkipList(readFileSync(file, "utf8")) : [];
 }
 
-/** Our server and our etcdutl, where data folders are read, with etcd's own etcdctl; for e2e the release before, too. */
+/**
+ * Creates a temporary folder with Kvorum's server, Kvorum's etcdutl (which reads the data directories) and etcd's
+ * etcdctl. For the e2e suites, it also contains the previous etcd release.
+ */
 function createBinFolder(suite: Suite): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-suite-"));
   const reference = etcdBinaries();
@@ -105,7 +111,11 @@ function createBinFolder(suite: Suite): string {
   return folder;
 }
 
-/** One of its tests starts etcd's sample of a configuration file, which is not in the module of the tests, and with a data dir there. */
+/**
+ * Prepares for the e2e test that starts etcd with its sample configuration file. That file is not in the tests' Go
+ * module, so this copies it. The test leaves a data directory among the sources, so this removes the one from an
+ * earlier run.
+ */
 function prepareE2eSources(workFolder: string): void {
   copyFileSync(join(etcdSource(), "etcd.conf.yml.sample"), join(workFolder, "etcd.conf.yml.sample"));
   for (const version of readdirSync(workFolder).filter((name) => name.startsWith("tests-"))) {
@@ -117,7 +127,7 @@ function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): number {
   const list = join(repositoryRoot, `test/conformance/etcd-${suite}.txt`);
   const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
   const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
-  // A case that fails leaves goroutines behind, for which the suite skips most of the later ones.
+  // A failed case leaks goroutines, which makes the suite skip most of the later cases.
   const unexplained = skipsWithoutReason({ leaves }, skipList(`${suite}-self-skip`));
   if (options.record && failed.length + unexplained.length > 0) {
     console.log(`the list stays as it is, because these did not pass: ${[...failed, ...unexplained].join(", ")}`);

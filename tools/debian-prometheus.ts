@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { binFolder } from "./go-binaries.ts";
 
 /**
- * The folder with Debian's promtool and prometheus, or undefined if apt cannot provide them. The package is only
- * unpacked, because installing it needs root and starts a service.
+ * Returns the folder with Debian's promtool and prometheus, or undefined if apt cannot provide them. The package is
+ * only unpacked, because installing it needs root and starts a service.
  */
 export function debianPrometheus(): string | undefined {
   const folder = join(binFolder(), "debian-prometheus");

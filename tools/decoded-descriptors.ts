@@ -3,12 +3,12 @@ import { protoCamelCase } from "@bufbuild/protobuf/reflect";
 import { FileDescriptorProtoSchema, type DescriptorProto } from "@bufbuild/protobuf/wkt";
 import type { Plugin } from "rolldown";
 
-/** How generated code describes a `.proto` file: its FileDescriptorProto in base64. */
+/** Matches the call in generated code that describes a `.proto` file by its FileDescriptorProto in base64. */
 const DESCRIPTOR_CALL = /\bfileDesc\("([\w+/]+)"/g;
-/** The module of protobuf-es that decodes it. */
+/** Matches the protobuf-es module that decodes the descriptor. */
 const DECODER = /@bufbuild\/protobuf\/dist\/esm\/codegenv2\/file\.js$/;
 
-/** Takes that module's place, with JSON instead of base64. */
+/** A replacement for that module, which accepts JSON instead of base64. */
 const JSON_DECODER = `
   import { createEmbeddedFileRegistry } from "../registry.js";
   export function fileDesc(json, imports = []) {
@@ -17,15 +17,15 @@ const JSON_DECODER = `
   }`;
 
 /**
- * Decodes the descriptions of protobuf messages while bundling. At a start that would take 25 ms: protobuf-es first describes
- * descriptor.proto itself, and then decodes with code that is still cold.
+ * Decodes the protobuf descriptors at bundle time. Decoding them at startup would take 25 ms, because protobuf-es first
+ * builds the descriptors of descriptor.proto itself, and then runs a decoder that V8 has not optimized yet.
  */
 export const DECODED_DESCRIPTORS: Plugin = {
   name: "decoded-descriptors",
   load: { filter: { id: DECODER }, handler: () => JSON_DECODER },
   transform: {
     filter: { id: /_pb\.js$/ },
-    // No line moves, so the source map holds.
+    // The replacement moves no lines, so the source map stays valid.
     handler: (code) => ({
       code: code.replace(DESCRIPTOR_CALL, (_, base64: string) => toJsonDescriptorCall(base64)),
       map: null,
@@ -36,14 +36,15 @@ export const DECODED_DESCRIPTORS: Plugin = {
 function toJsonDescriptorCall(base64: string): string {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
   file.messageType.forEach(addJsonNames);
-  // Defaults are inherited, so JSON lacks them; that of the syntax counts. Only the outermost message is asked for its type.
+  // Default values are inherited from the prototype, so JSON.stringify omits them. The default of `syntax` matters, so
+  // it is copied explicitly. `$typeName` is read only on the outermost message.
   const json = JSON.stringify({ ...file, syntax: file.syntax }, (key, value: unknown) =>
     key === "$typeName" && value !== file.$typeName ? undefined : value,
   );
   return `fileDesc(${JSON.stringify(json)}`;
 }
 
-/** Generated code leaves out the JSON names that follow from the fields' own. */
+/** Restores the JSON names that generated code omits because they can be derived from the field names. */
 function addJsonNames({ field: fields, nestedType }: DescriptorProto): void {
   for (const field of fields) field.jsonName ||= protoCamelCase(field.name);
   nestedType.forEach(addJsonNames);

@@ -5,7 +5,7 @@ import { DemoError } from "./demo/demo-error.ts";
 import { runDemo, tearDown } from "./demo/run-demo.ts";
 import { KVORUM } from "./demo/shell.ts";
 
-/** `kvorum demo`: the operator's main job on Kubernetes, command by command as a user would type it. */
+/** `kvorum demo`: demonstrates the operator on Kubernetes, and shows each command as a user would type it. */
 const HELP = `Usage: kvorum demo [--context NAME | --on kind|machine] [--image REF] [--namespace NAME]
        kvorum demo --down [--context NAME | --on kind|machine] [--namespace NAME]
 
@@ -40,7 +40,7 @@ try {
   // These variables are meant for the user's own servers. The demo's commands must not see them.
   for (const name of Object.keys(process.env))
     if (/^(HELM_KUBE|KUBERNETES_MASTER$|ETCDCTL_)/.test(name)) delete process.env[name];
-  // The commands run in the package's folder.
+  // Make the paths absolute, because the commands run in the package's folder.
   const kubeconfigs = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
   if (kubeconfigs.length > 0) process.env["KUBECONFIG"] = kubeconfigs.map((path) => resolve(path)).join(delimiter);
   if (options.help) console.log(HELP);

@@ -3,10 +3,10 @@ import { hostArchitecture, type Architecture } from "./architecture.ts";
 import { etcdRelease } from "./downloads/released-file.ts";
 import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
 
-/** The etcd that we are held against, and the release whose load generator we use. */
+/** The etcd release that Kvorum is compared with, and the release whose load generator the benchmarks use. */
 export const ETCD = "v3.6.16";
 const BENCHMARK = "v3.6.8";
-/** What `--compatibility=3.7` is held against. */
+/** The etcd release that `--compatibility=3.7` is compared with. */
 export const NEWER_ETCD = "v3.7.4";
 /** The last release that serves etcd's v2 API. */
 const ETCD_WITH_V2 = "v3.5.35";
@@ -36,17 +36,22 @@ const WITH_V2: GoModule = {
   builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3", seconds: 60 }],
 };
 
-/** The folder with etcd, etcdctl, etcdutl and benchmark; downloads or builds what is missing, once. */
+/**
+ * Returns the folder with etcd, etcdctl, etcdutl and benchmark. Missing programs are downloaded or built, and then
+ * cached.
+ */
 export function etcdBinaries(): string {
   return goBinaries(MODULES);
 }
 
-/** The same without the load generator, which is in no release and always has to be built. */
+/**
+ * Like `etcdBinaries`, but omits the load generator, which is not part of any release and must be built from source.
+ */
 export function releasedEtcdBinaries(): string {
   return goBinaries(MODULES.filter(({ released }) => released !== undefined));
 }
 
-/** etcdctl alone. */
+/** Returns the path of etcdctl for an architecture, without fetching the other programs. */
 export function etcdctlBinary(architecture: Architecture | undefined = hostArchitecture): string {
   if (architecture === undefined || architecture === hostArchitecture) return goBinary(MODULES, "etcdctl");
   const crossModules = MODULES.map((module) => ({
@@ -58,7 +63,7 @@ export function etcdctlBinary(architecture: Architecture | undefined = hostArchi
   return goBinary(crossModules, "etcdctl");
 }
 
-/** etcd 3.5: with --enable-v2 it is a discovery service of the old kind. */
+/** Returns the path of etcd 3.5, which can act as a v2 discovery service with --enable-v2. */
 export function etcdWithV2(): string {
   return join(goBinaries([WITH_V2]), "etcd-3.5");
 }
@@ -73,12 +78,12 @@ const ETCD_3_7: GoModule = {
   ],
 };
 
-/** A program of etcd 3.7. */
+/** Returns the path of a program of etcd 3.7. */
 export function etcd37(name: "etcd" | "etcdctl"): string {
   return goBinary([ETCD_3_7], `${name}-3.7`);
 }
 
-/** The folder with the sources of etcd's root module, where its sample of a configuration file is. */
+/** Returns the source folder of etcd's root module, which contains the sample configuration file. */
 export function etcdSource(): string {
   return goModuleSource(`go.etcd.io/etcd/v3@${BENCHMARK}`);
 }

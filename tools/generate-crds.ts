@@ -8,8 +8,8 @@ import { GROUP } from "../operator/types/kind.ts";
 const HEADER = "# Generated from operator/types by `npm run generate`.\n";
 
 /**
- * Writes the CustomResourceDefinition of every kind into `crds/` below the target, formatted as the repository is, and once
- * more as a template of the chart: Helm never upgrades what is in a chart's own folder `crds/`.
+ * Writes the CustomResourceDefinition of every kind to `crds/` under the target, in the repository's formatting. Also
+ * writes each one as a chart template, because Helm never upgrades the files in a chart's own `crds/` folder.
  */
 export async function generateCrds(target: string): Promise<void> {
   const folder = join(target, "crds");
@@ -24,7 +24,10 @@ export async function generateCrds(target: string): Promise<void> {
   }
 }
 
-/** Only if it is wanted, and kept when the chart is uninstalled: with the definition all clusters would go. */
+/**
+ * Turns a CRD into a template that is rendered only if `crds.install` is set. Helm keeps the CRD on uninstall, because
+ * deleting it would delete all clusters.
+ */
 function asTemplate(yaml: string): string {
   const annotated = yaml.replace("\nmetadata:\n", "\nmetadata:\n  annotations:\n    helm.sh/resource-policy: keep\n");
   return `{{- if .Values.crds.install }}\n${annotated.replaceAll("{{", '{{ "{{" }}')}{{- end }}\n`;

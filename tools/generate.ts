@@ -7,7 +7,7 @@ import { generateCrds } from "./generate-crds.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { terminalPicture } from "./terminal-picture.ts";
 
-/** `npm run generate`: everything in this repository that a script makes. A test fails when it has drifted. */
+/** `npm run generate`: writes all generated files of this repository. A test fails if one is out of date. */
 const target = process.argv[2] ?? repositoryRoot;
 
 execFileSync(join(repositoryRoot, "node_modules/.bin/buf"), ["generate", "--output", target], {

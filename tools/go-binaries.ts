@@ -7,47 +7,56 @@ import { withCondaPrograms } from "./conda-programs.ts";
 import type { ReleaseLayout } from "./downloads/released-file.ts";
 import { downloadReleasedPrograms } from "./downloads/released-programs.ts";
 
-/** Programs that are built together from the Go module proxy, in a go.mod of their own: the requirements of others would collide. */
+/**
+ * Programs that are built together from the Go module proxy. Each group has its own go.mod, because the requirements of
+ * different groups would conflict.
+ */
 export interface GoModule {
   readonly name: string;
-  /** Whether its programs have a folder of that name to themselves, so that several releases can be kept. */
+  /** Whether the programs go into a subfolder named after the module, so that several releases can be cached. */
   readonly hasOwnFolder?: boolean;
-  /** The processor that the programs are for, if it is not this machine's. */
+  /** The target architecture, if it differs from this machine's. */
   readonly architecture?: Architecture;
-  /** What `go get` is asked for, each as `path@version`. */
+  /** The arguments for `go get`, each as `path@version`. */
   readonly require: readonly string[];
-  /** A module whose go.mod points at folders beside itself (`=> ./staging/…`); they are published as v0.<minor>.<patch>. */
+  /**
+   * A module whose go.mod replaces dependencies with local folders (`=> ./staging/…`). Those dependencies are published
+   * as v0.<minor>.<patch>.
+   */
   readonly staging?: string;
   readonly ldflags?: string;
   /** Build tags. */
   readonly tags?: string;
-  /** Where their makers publish the same programs. */
+  /** The official release from which the same programs can be downloaded. */
   readonly released?: ReleaseLayout;
-  /** Packages of conda-forge that hold the same programs, each as `name=version`. */
+  /** conda-forge packages that contain the same programs, each as `name=version`. */
   readonly conda?: readonly string[];
-  /** Go files of our own, for the package ".". */
+  /** Go source files from this repository, which form the package ".". */
   readonly sources?: readonly string[];
   readonly builds: readonly GoProgram[];
 }
 
-/** One program: its file name, its package, and how long two cores take for it the first time. */
+/** One program: its file name, its Go package, and the duration of its first build on two cores. */
 export interface GoProgram {
   readonly name: string;
   readonly path: string;
   readonly seconds: number;
 }
 
-/** The folder in which programs end up. */
+/** Returns the cache folder for programs. */
 export function binFolder(): string {
   return join(cacheFolder(), "bin");
 }
 
-/** Where a program of a module is once it has been fetched. */
+/** Returns the path that a module's program has in the cache. */
 export function programPath(module: GoModule, name: string): string {
   return join(binFolder(), module.hasOwnFolder === true ? module.name : "", name);
 }
 
-/** Gets what is missing or of another version: from its release, else from conda-forge, else from source. Gives the folder of the programs. */
+/**
+ * Fetches the programs that are missing or have another version, and returns their folder. Tries the official release
+ * first, then conda-forge, and then a build from source.
+ */
 export function goBinaries(modules: readonly GoModule[]): string {
   const toBuild = modules
     .filter((module) => !fetchPrebuiltBinaries(module))
@@ -63,7 +72,10 @@ export function goBinaries(modules: readonly GoModule[]): string {
   return binFolder();
 }
 
-/** Gets what is missing from its release, else from conda-forge, and builds nothing. Returns whether all programs are there. */
+/**
+ * Fetches missing programs from the official release or else from conda-forge, without building. Returns whether all
+ * programs are in the cache.
+ */
 export function fetchPrebuiltBinaries(module: GoModule): boolean {
   download(module);
   return hasBinaries(module) || installFromConda(module, missingPrograms(module));
@@ -78,7 +90,7 @@ function missingPrograms(module: GoModule): readonly GoProgram[] {
   return module.builds.filter(({ name }) => isMissing(module, name));
 }
 
-/** The path of one program, for those who need none of the others. */
+/** Fetches a single program and returns its path. */
 export function goBinary(modules: readonly GoModule[], program: string): string {
   const selected = modules
     .map((module) => ({ ...module, builds: module.builds.filter(({ name }) => name === program) }))
@@ -88,7 +100,7 @@ export function goBinary(modules: readonly GoModule[], program: string): string 
   return programPath(selected, program);
 }
 
-/** The folder with the sources of one module, fetched if need be. */
+/** Returns the source folder of a Go module, and downloads the module if necessary. */
 export function goModuleSource(module: string): string {
   requireGo();
   const folder = join(cacheFolder(), "go");
@@ -96,7 +108,7 @@ export function goModuleSource(module: string): string {
   return (JSON.parse(runGo(folder, ["mod", "download", "-json", module])) as { readonly Dir: string }).Dir;
 }
 
-/** What a program was built from, so that a changed version is built anew. */
+/** Returns a description of the inputs of a build. A program is fetched or built again when it changes. */
 function buildInputs({ require, ldflags, tags = "", sources = [] }: GoModule): string {
   const requirements = tags === "" ? require : [...require, tags];
   return `${[...requirements, ldflags ?? "", ...sources.map((file) => readFileSync(file, "utf8"))].join("\n")}\n`;
@@ -123,7 +135,7 @@ function download(module: GoModule): void {
   );
 }
 
-/** Takes the programs from conda-forge if that is possible here. */
+/** Installs the programs from conda-forge. Returns false if that is not possible. */
 function installFromConda(module: GoModule, missing: readonly GoProgram[]): boolean {
   if (module.conda === undefined) return false;
   const startMs = performance.now();
@@ -142,7 +154,10 @@ function makeFolders(): void {
   mkdirSync(join(cacheFolder(), "go"), { recursive: true });
 }
 
-/** An older Go than this cannot fetch the one that a module asks for, nor say so. */
+/**
+ * The oldest Go that can download the toolchain that a module requires. Older versions cannot even report that they
+ * need it.
+ */
 const GO_MINOR_MIN = 21;
 
 function requireGo(): void {
@@ -180,7 +195,9 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   }
 }
 
-/** Made beside its place and renamed, so that an interrupted build leaves nothing that looks finished. */
+/**
+ * Writes a program to a temporary path and renames it, so that an interrupted build leaves nothing that looks complete.
+ */
 function installProgram(module: GoModule, name: string, write: (tempPath: string) => void): void {
   const tempPath = join(binFolder(), `${name}.${String(process.pid)}.new`);
   write(tempPath);
@@ -189,7 +206,7 @@ function installProgram(module: GoModule, name: string, write: (tempPath: string
   writeFileSync(buildInputsFile(module, name), buildInputs(module));
 }
 
-/** The `replace` lines which name the published release of every folder that the module's own go.mod points at. */
+/** Returns `-replace` flags that map each staging folder in the module's go.mod to its published release. */
 function stagingReplacements(staging: string, go: (...args: readonly string[]) => string): readonly string[] {
   const { GoMod: file } = JSON.parse(go("mod", "download", "-json", staging)) as { readonly GoMod: string };
   const version = staging.slice(staging.indexOf("@v1.") + "@v1.".length);

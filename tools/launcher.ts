@@ -3,39 +3,47 @@ import { join } from "node:path";
 import { NODE_PACKAGES, NODE_VERSION } from "./pinned-node.ts";
 
 /**
- * glibc's heaps: with one for each thread of the pool, which is what it does by itself, as many of them keep what was freed,
- * and a snapshot makes a process grow by twice as much.
+ * The number of glibc malloc arenas. By default each thread of the pool gets its own arena, and each arena retains
+ * freed memory. A snapshot then makes the process grow twice as much.
  */
 const MALLOC_ARENAS = 2;
-/** Threads of libuv's pool: WAL syncs must not queue behind reads, compactions and hashing. */
+/** The size of libuv's thread pool. WAL syncs must not queue behind reads, compactions and hashing. */
 const THREAD_POOL_SIZE = 8;
 /**
- * MiB of the young generation: short-lived request objects should die there. Twice as much costs memory and makes each of
- * its collections twice as long, without more puts a second.
+ * The size of the young generation, where short-lived request objects should be collected. Doubling it costs memory and
+ * doubles the duration of each young collection, without improving put throughput.
  */
 const SEMI_SPACE_MIB = 8;
-/** What it begins with: all that a start makes stays alive, and would be copied again each time that it grows. */
+/**
+ * The initial size of the young generation. Objects that are allocated during startup stay alive, and would be copied
+ * again each time the young generation grows.
+ */
 const INITIAL_SEMI_SPACE_MIB = 4;
 
 /**
- * How much of the machine's memory, or of the container's, the old generation may take. By itself V8 takes as much of a small one, and
- * never more than 4 GiB, where a process then ends: what clients make many of (leases, watchers) is there.
+ * The share of the machine's or container's memory that the old generation may use. V8's default is the same share on a
+ * small machine, but it is capped at 4 GiB, where the process crashes. Objects that clients create in large numbers,
+ * such as leases and watchers, live in the old generation.
  */
 const OLD_SPACE_PERCENT = 50;
 
 /**
- * Threads in which V8 collects and compiles. Node starts four, and on two cores they take the event loop's core when a collection
- * wakes them all. The heap is small: index and log are in buffers.
+ * The number of V8 threads for garbage collection and compilation. Node starts four by default. On two cores, they
+ * displace the event loop when a collection wakes them all. The heap is small, because the index and the log are kept
+ * in buffers.
  */
 const V8_THREADS = 2;
 
-/** Young generation and growth of the old one for the operator, which is idle most of its time: less memory counts for more than a faster collection. */
+/**
+ * The operator's young generation size and old generation growth. The operator is mostly idle, so low memory use
+ * matters more than fast collections.
+ */
 const OPERATOR_SEMI_SPACE_MIB = 2;
 const OPERATOR_HEAP_GROWING_PERCENT = 15;
 
 /**
- * What the pinned Node is started with; more is set in `server/host/v8/tune-collector.ts`. SIGUSR1 ends a server, as it
- * does in Go, and opens no debugger.
+ * The flags with which the pinned Node runs the server. `server/host/v8/tune-collector.ts` sets more. SIGUSR1
+ * terminates a server, as it does in Go, instead of opening the debugger.
  */
 export const NODE_FLAGS = [
   "--no-warnings",
@@ -46,7 +54,7 @@ export const NODE_FLAGS = [
   `--v8-pool-size=${String(V8_THREADS)}`,
 ] as const;
 
-/** What it is started with for the operator. */
+/** The flags with which the pinned Node runs the operator. */
 export const OPERATOR_NODE_FLAGS = [
   "--no-warnings",
   `--max-semi-space-size=${String(OPERATOR_SEMI_SPACE_MIB)}`,
@@ -61,8 +69,9 @@ const NODE_FOLDERS = [
 ];
 
 /**
- * The text of an executable: a shell script that replaces itself with the pinned Node. A checkout has that Node in node_modules.
- * An installed package fetches it (`tools/node/fetch.js`). The last resort is a `node` of version 26 or newer on the PATH.
+ * Returns the text of an executable: a shell script that replaces itself with the pinned Node. A checkout has that Node
+ * in node_modules. An installed package fetches it (`tools/node/fetch.js`). The last resort is a `node` of version 26
+ * or newer on the PATH.
  */
 export function launcher(main: string, flags: readonly string[] = NODE_FLAGS): string {
   return `#!/bin/sh
@@ -109,19 +118,22 @@ exec "$node" ${flags.join(" ")} "$dist/${main}" "$@"
 `;
 }
 
-/** Flags that the image sets in NODE_OPTIONS, because Linux before 5.1 cuts a `#!` line after 127 characters. */
+/** Flags that the image sets in NODE_OPTIONS, because Linux before 5.1 truncates a `#!` line after 127 characters. */
 const IMAGE_FLAGS: readonly string[] = [`--v8-pool-size=${String(V8_THREADS)}`];
 
 /**
- * The same for an image without a shell: the kernel starts Node itself, the one on the PATH. What the shell script puts into the
- * environment is the image's to say (`LAUNCHER_ENVIRONMENT`).
+ * Like `launcher`, but for an image without a shell. The `#!` line starts the Node on the PATH directly. The image must
+ * set the environment variables that the shell script would set (`LAUNCHER_ENVIRONMENT`).
  */
 export function directLauncher(main: string, flags: readonly string[] = NODE_FLAGS): string {
   const shebangFlags = flags.filter((flag) => flag !== "--no-warnings" && !IMAGE_FLAGS.includes(flag));
   return `#!/usr/bin/env -S node ${shebangFlags.join(" ")}\nimport "../${main}";\n`;
 }
 
-/** What a launcher sets unless it is set already. In a container nobody ignores SIGHUP beforehand, and no start leaves anything for the next. */
+/**
+ * The environment that an image sets in place of the shell launcher's defaults. A container does not start with SIGHUP
+ * ignored, and it keeps no compile cache between starts.
+ */
 export const LAUNCHER_ENVIRONMENT = {
   UV_THREADPOOL_SIZE: String(THREAD_POOL_SIZE),
   MALLOC_ARENA_MAX: String(MALLOC_ARENAS),
@@ -130,7 +142,7 @@ export const LAUNCHER_ENVIRONMENT = {
   NODE_OPTIONS: IMAGE_FLAGS.join(" "),
 } as const;
 
-/** Where the server's files are in the build. */
+/** The folder of the server's files, relative to the build. */
 export const SERVER_FOLDER = "lib/server";
 
 /** Each executable of dist/bin, with the file of the build that it runs. */
@@ -142,7 +154,7 @@ export const COMMANDS = {
   "kubectl-kvorum": "lib/kubectl-kvorum.js",
 } as const;
 
-/** Only an image has etcd's etcdctl, which this command starts. */
+/** The executables of an image. Only an image contains etcd's etcdctl, which the extra command starts. */
 const IMAGE_COMMANDS = { ...COMMANDS, etcdctl: "lib/image-etcdctl.js" } as const;
 
 /** Writes the executables into a build's bin folder. */

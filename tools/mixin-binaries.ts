@@ -11,7 +11,7 @@ const MODULES: readonly GoModule[] = [
   {
     name: "prometheus",
     require: [`${PROMETHEUS}@v0.312.0`],
-    // Finding targets in clouds is most of it, and nothing to a list of three.
+    // Cloud service discovery is most of Prometheus's code, and a static list of three targets does not need it.
     tags: "remove_all_sd",
     builds: [
       { name: "promtool", path: `${PROMETHEUS}/cmd/promtool`, seconds: 120 },
@@ -20,7 +20,7 @@ const MODULES: readonly GoModule[] = [
   },
 ];
 
-/** The folder with jsonnet, promtool and prometheus; builds what is missing from the Go module proxy. */
+/** Returns the folder with jsonnet, promtool and prometheus. Missing programs are built from the Go module proxy. */
 export function mixinBinaries(): string {
   return goBinaries(MODULES);
 }

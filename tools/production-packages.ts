@@ -1,4 +1,4 @@
-/** A package of the lock file. */
+/** A package in the lock file. */
 export interface LockedPackage {
   /** Its folder, relative to the checkout. */
   readonly path: string;
@@ -18,7 +18,10 @@ interface LockEntry {
 /** The optional packages that hold a binary for one of the image's platforms. */
 const IMAGE_BINARY = /-linux-(?:x64|arm64)-gnu$/;
 
-/** The packages that `npm ci --omit=dev` installs in the image of any architecture, from the text of package-lock.json. */
+/**
+ * Returns the packages that `npm ci --omit=dev` installs in the image of any architecture, given the text of
+ * package-lock.json.
+ */
 export function productionPackages(lockFile: string): readonly LockedPackage[] {
   const { packages } = JSON.parse(lockFile) as { readonly packages: Readonly<Record<string, LockEntry>> };
   return Object.entries(packages)

@@ -20,7 +20,7 @@ interface Options extends ReleaseRequest {
 
 const read = (file: string): string => readFileSync(join(repositoryRoot, file), "utf8");
 
-/** `npm run release`: docs/internals/releasing.md. */
+/** `npm run release`: builds the files of a release. See docs/internals/releasing.md. */
 const program = new Command("npm run release --")
   .description("Makes the files of a release in a folder. Publishes nothing.")
   .requiredOption("--repository <owner/name>", "the repository on GitHub that will have the release")
@@ -55,7 +55,7 @@ async function makeRelease({ base, out, ...request }: Options): Promise<void> {
     throw new Error(`${out} is not empty: remove it, or pass another --out`);
   requireImageBuilder(release, base);
   const tempFolder = mkdtempSync(join(tmpdir(), "kvorum-release-"));
-  // Gathered apart, so that a build that fails leaves nothing that looks like a release.
+  // The files are collected in a temporary folder, so that a failed build leaves nothing that looks like a release.
   const folder = join(tempFolder, "release");
   const stem = join(folder, `kvorum-${release.version}`);
   try {

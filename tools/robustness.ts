@@ -9,15 +9,16 @@ import { repositoryRoot } from "./repository-root.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run suite -- robustness`: etcd's robustness suite against dist/bin/etcd. Clients write while members are killed, cut off
- * and slowed down; porcupine then checks linearizability, and a model checks every watch event.
+ * `npm run suite -- robustness`: runs etcd's robustness suite against dist/bin/etcd. Clients write while members are
+ * killed, partitioned and slowed down. Porcupine then checks linearizability, and a model checks every watch event.
  */
 const SCENARIOS = 8;
-/** How often one is tried again that was too slow for a verdict. */
+/** The maximum number of retries for a scenario that was too slow to give a result. */
 const RETRIES_MAX = 4;
 /**
- * What a scenario says that was too slow: clients wrote too little, or the fault was not brought about within a minute, as when a
- * follower that is half cut off keeps up with few writes and never needs a snapshot.
+ * Matches the errors of a scenario that was too slow. Either the clients wrote too little, or the fault was not
+ * triggered within a minute. The latter happens when a partially partitioned follower keeps up with the few writes and
+ * never needs a snapshot.
  */
 const TOO_SLOW = /Requiring minimal|failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
 
@@ -46,7 +47,7 @@ function run(): number {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-robustness-"));
   writeAsEtcd36(join(folder, "etcd"), etcd);
   for (const name of ["etcdctl", "etcdutl"]) symlinkSync(join(etcdBinaries(), name), join(folder, name));
-  // The suite calls it with the data dir as the only argument.
+  // The suite calls this script with the data directory as its only argument.
   const dump = join(folder, "dump-log");
   writeFileSync(dump, `#!/bin/sh\nexec ${join(repositoryRoot, "dist/bin/kvorum")} dump-log "$1"\n`);
   chmodSync(dump, 0o755);
@@ -68,13 +69,16 @@ function run(): number {
   return failed === 0 && passed > 0 ? 0 : 1;
 }
 
-/** One scenario of a run. Other work on the machine can make it too slow for the suite to judge. */
+/** One scenario of a run. Other load on the machine can make it too slow for the suite to give a result. */
 interface Scenario {
   readonly name: string;
   readonly verdict: "passed" | "failed" | "too slow";
 }
 
-/** What a scenario comes to if it is tried again as long as it was too slow, and no longer than that. */
+/**
+ * Reruns a scenario while it is too slow, up to `RETRIES_MAX` times, and returns its last result. Real failures are not
+ * retried.
+ */
 function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario | undefined): Scenario {
   let last = scenario;
   for (let retriesLeft = RETRIES_MAX; last.verdict === "too slow" && retriesLeft > 0; retriesLeft--) {
@@ -93,7 +97,7 @@ function parseScenarios(log: string): readonly Scenario[] {
   });
 }
 
-/** What a scenario says beside its log and what it does to the network. */
+/** Returns the messages of a scenario, except for its log output and its reports of network faults. */
 function findFailureLines(log: string, name: string): readonly string[] {
   const sections = log.split(/^=== (?:RUN|NAME) +/m).filter((section) => section.startsWith(name));
   return sections.flatMap((section) =>

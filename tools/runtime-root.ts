@@ -5,23 +5,23 @@ import { NODE_VERSION } from "./pinned-node.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 /**
- * `node tools/runtime-root.ts FOLDER`: copies what Node needs of the machine that this runs on to a folder, under the same paths, for an
- * image without a shell and without packages.
+ * `node tools/runtime-root.ts FOLDER`: copies the system files that Node needs into a folder, under their original
+ * paths. The folder becomes the root of an image that has no shell and no system packages.
  */
 const [folder] = process.argv.slice(2);
 if (folder === undefined) throw new Error("say which folder: node tools/runtime-root.ts FOLDER");
-// The TLS code uses private APIs of Node, so only the tested version may go into an image.
+// The TLS code uses private APIs of Node, so an image must contain exactly the tested version.
 if (process.versions.node !== NODE_VERSION)
   throw new Error(
     `the base image has Node.js ${process.versions.node}: choose one with ${NODE_VERSION} (--build-arg BASE=…)`,
   );
 
-/** `env` starts Node with several flags, which the first line of a script alone cannot. */
+/** `env` is needed to start Node with several flags, which a `#!` line cannot do by itself. */
 const PROGRAMS = [process.execPath, "/usr/bin/env"];
-/** What resolves names, and whom the system trusts, where it says so. */
+/** The name resolution settings and the system's CA certificates. They are copied only if they exist. */
 const SETTINGS = ["/etc/nsswitch.conf", "/etc/protocols", "/etc/services", "/etc/ssl/certs/ca-certificates.crt"];
 
-// Its libraries are loaded then, too.
+// Load the native modules, so that the report below includes their shared libraries.
 createRequire(import.meta.url)("leveldown");
 try {
   createRequire(import.meta.url)("@node-rs/crc32");
@@ -30,11 +30,11 @@ try {
 }
 const { sharedObjects } = process.report.getReport() as unknown as { readonly sharedObjects: readonly string[] };
 const modules = join(repositoryRoot, "node_modules/");
-// Node itself stands among them without a path, and so does what the kernel brings.
+// The report lists Node itself and the kernel's vDSO without a path.
 const libraries = sharedObjects.filter((path) => path.startsWith("/") && !path.startsWith(modules));
 
 for (const path of new Set([...PROGRAMS, ...libraries, ...SETTINGS.filter((file) => existsSync(file))]))
   cpSync(path, join(folder, path), { recursive: true, dereference: true });
 mkdirSync(join(folder, "tmp"), { recursive: true });
-// For everybody, whatever the umask is.
+// Make it world-writable, regardless of the umask.
 chmodSync(join(folder, "tmp"), 0o1777);

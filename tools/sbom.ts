@@ -15,7 +15,10 @@ export interface Spdx {
   readonly relationships: readonly { readonly spdxElementId: string; readonly relatedSpdxElement: string }[];
 }
 
-/** `npm run suite -- sbom`: the npm packages of the image. npm's own `--omit=dev` also drops those that a development tool uses as well. */
+/**
+ * `npm run suite -- sbom`: returns the SBOM of the image's npm packages. It filters the packages itself, because npm's
+ * `--omit=dev` also drops production packages that a development tool depends on.
+ */
 export function sbom(): Spdx {
   const options = { cwd: repositoryRoot, encoding: "utf8", maxBuffer: SBOM_BYTES_MAX } as const;
   const flags = ["--package-lock-only", "--sbom-format=spdx", "--include=dev", "--include=optional"];

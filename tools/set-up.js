@@ -32,9 +32,10 @@ if (process.argv.includes("--build") && isBuildStale()) {
 }
 
 /**
- * Works around a fault of `npm install --global GIT-URL`. npm prepares its temporary clone with a second `npm install`, which
- * inherits --global and so links the clone into the global folder. The first npm then unpacks the package through that link
- * and deletes the clone. It runs `prepare` once more before it unpacks, which is the moment to put an empty folder back.
+ * Works around a bug in `npm install --global GIT-URL`. npm prepares its temporary clone with a second `npm install`,
+ * which inherits --global and so links the clone into the global folder. The first npm then unpacks the package through
+ * that link and deletes the clone. It runs `prepare` once more before it unpacks, and this function then replaces the
+ * link with an empty folder.
  */
 function undoLinkToTemporaryClone() {
   const { npm_config_global_prefix: prefix, npm_package_name: name, _PACOTE_NO_PREPARE_: isSecondNpm } = process.env;

@@ -2,8 +2,9 @@ import { parseArgs } from "node:util";
 import { ClusterSimulation, type SimulationFigures } from "../test/simulation/cluster/cluster-simulation.ts";
 
 /**
- * `npm run suite -- sim`: whole clusters in one process on virtual time. Members crash at any call to the disk, lose what was
- * not synced, are cut off and replaced while clients write, read and watch; then checkers look at all of it.
+ * `npm run suite -- sim`: simulates whole clusters in one process, in virtual time. While clients write, read and
+ * watch, members crash at arbitrary disk calls, lose unsynced data, and are partitioned and replaced. Checkers then
+ * verify the history.
  */
 const HELP = `npm run suite -- sim [options]
 

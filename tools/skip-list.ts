@@ -1,12 +1,15 @@
 import type { SuiteOutcomes } from "./suite-outcomes.ts";
 
-/** Tests that are left out, and why. */
+/** A pattern of tests to skip, with the reason. */
 export interface Skipped {
   readonly pattern: string;
   readonly reason: string;
 }
 
-/** Reads a list with a pattern and, after blanks, its reason on every line; `#` begins a comment line. Throws at a line without a reason. */
+/**
+ * Parses a skip list. Each line has a pattern, whitespace and a reason, and lines that start with `#` are comments.
+ * Throws if a line has no reason.
+ */
 export function parseSkipList(text: string): readonly Skipped[] {
   const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   return lines.map((line) => {
@@ -16,12 +19,12 @@ export function parseSkipList(text: string): readonly Skipped[] {
   });
 }
 
-/** One regular expression that matches what any of them does; undefined: nothing is left out. */
+/** Returns one regular expression that matches any of the patterns, or undefined if the list is empty. */
 export function skipRegex(skipped: readonly Skipped[]): string | undefined {
   return skipped.length === 0 ? undefined : skipped.map(({ pattern }) => pattern).join("|");
 }
 
-/** The cases that a suite has skipped by itself, and that are not named, each by its whole name, in its list of such cases. */
+/** Returns the cases that a suite skipped by itself and whose full names are not in `known`. */
 export function skipsWithoutReason({ leaves }: SuiteOutcomes, known: readonly Skipped[]): readonly string[] {
   const names = new Set(known.map(({ pattern }) => pattern));
   return [...leaves.keys()].filter((name) => leaves.get(name) === "skip" && !names.has(name));

@@ -4,11 +4,14 @@ import { join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
-/** One command of a test run. Its counts are read from its closing lines; without any it counts as one test. */
+/**
+ * One command of a test run. Its test counts are parsed from its summary lines. A step without a summary counts as one
+ * test.
+ */
 export interface Step {
   readonly name: string;
   readonly command: readonly string[];
-  /** It prepares later steps, so it counts only if it fails. */
+  /** Whether the step only prepares later steps. Such a step is counted only if it fails. */
   readonly isSetUp?: boolean;
 }
 
@@ -17,13 +20,13 @@ interface Counts {
   failed: number;
 }
 
-/** vitest's summary, and the plain line that our own runners end with. */
+/** These match vitest's summary and the last line of this project's own test runners. */
 const VITEST = /^\s*Tests\s+(?:(\d+) failed \| )?(?:(\d+) passed)?/;
 const PLAIN = /^(\d+) passed, (\d+) failed$/;
 
 /**
- * Runs the steps one after the other, all of them even if one fails, and prints the true sum of their counts alone on
- * the last line. The exit code says whether everything passed.
+ * Runs the steps in order, and continues after a failure. Prints the total counts on a separate last line, and sets a
+ * nonzero exit code if anything failed.
  */
 export async function runSteps(steps: readonly Step[]): Promise<void> {
   const sum: Counts = { passed: 0, failed: 0 };
@@ -56,7 +59,7 @@ function runStep(step: Step): Promise<{ readonly code: number; readonly counts: 
     env: {
       ...process.env,
       PATH: `${join(repositoryRoot, "node_modules/.bin")}:${process.env["PATH"] ?? ""}`,
-      // Hundreds of members are started from their source: with what V8 has made of it before, in half the time.
+      // The tests start hundreds of members from source. The compile cache halves their startup time.
       NODE_COMPILE_CACHE: join(cacheFolder(), "compile-cache"),
       FORCE_COLOR: "0",
       NO_COLOR: "1",
@@ -85,7 +88,7 @@ function count(line: string, counts: Counts): void {
     counts.failed += Number(vitest[1] ?? 0);
     counts.passed += Number(vitest[2] ?? 0);
   } else if (plain) {
-    // A runner's own sum: it replaces what was counted before.
+    // A runner's own total replaces the earlier counts.
     counts.passed = Number(plain[1]);
     counts.failed = Number(plain[2]);
   }

@@ -1,15 +1,18 @@
-/** What became of the cases of a Go test run. */
+/** The outcomes of the cases in a Go test run. */
 export interface SuiteOutcomes {
-  /** The cases without cases of their own, by outcome, sorted; `run` ones never ended. */
+  /**
+   * The outcome of each case that has no subtests, sorted by name. The outcome `run` means that the case never
+   * finished.
+   */
   readonly leaves: ReadonlyMap<string, SuiteOutcome>;
 }
 
-/** How a case ended. */
+/** The outcome of one case. */
 export type SuiteOutcome = "run" | "pass" | "fail" | "skip";
 
 const OUTCOMES: readonly string[] = ["run", "pass", "fail", "skip"] satisfies readonly SuiteOutcome[];
 
-/** Reads the lines that `go tool test2json` writes. */
+/** Parses the output of `go tool test2json`. */
 export function parseSuiteOutcomes(log: string): SuiteOutcomes {
   const outcomes = new Map<string, SuiteOutcome>();
   for (const line of log.split("\n")) {

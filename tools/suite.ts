@@ -1,6 +1,9 @@
 import { SUITES, suite, testFiles } from "./suites.ts";
 
-/** `npm run suite -- NAME [ARGS]`: one suite with arguments of your own. `files` runs test files of the longer tiers. */
+/**
+ * `npm run suite -- NAME [ARGS]`: runs one suite with the given arguments. The name `files` runs test files of the
+ * longer tiers.
+ */
 const [name = "", ...args] = process.argv.slice(2);
 if (name !== "files" && !Object.hasOwn(SUITES, name)) {
   console.error(

@@ -1,4 +1,4 @@
-/** The programs that `npm run suite -- NAME [ARGS]` runs. Most explain themselves with `--help`. */
+/** The programs that `npm run suite -- NAME [ARGS]` runs. Most of them support `--help`. */
 export const SUITES = {
   alerts: "test/integration/alerts.ts",
   archive: "test/bench/archive.ts",
@@ -36,7 +36,9 @@ export const SUITES = {
   standstills: "test/integration/standstills.ts",
 } as const;
 
-/** Simulations that search many states or run the whole operator. They need Node alone, but take too long for `npm test`. */
+/**
+ * Simulations that search many states or run the whole operator. They need only Node, but take too long for `npm test`.
+ */
 export const LONG_SIMULATIONS: readonly string[] = [
   "test/simulation/cluster/cluster-simulation.test.ts",
   "test/simulation/operator/operator-exploration.test.ts",
@@ -44,12 +46,12 @@ export const LONG_SIMULATIONS: readonly string[] = [
   "test/simulation/operator/controllers/**/*.test.ts",
 ];
 
-/** The command of a suite. */
+/** Returns the command that runs a suite. */
 export function suite(name: keyof typeof SUITES, ...args: readonly string[]): readonly string[] {
   return ["node", SUITES[name], ...args];
 }
 
-/** The command that runs the test files beyond `npm test` whose paths contain one of the filters. */
+/** Returns the command that runs the test files of the longer tiers whose paths contain one of the filters. */
 export function testFiles(...filters: readonly string[]): readonly string[] {
   return ["vitest", "run", "--config", "vitest.tiers.config.ts", "--reporter=default", ...filters];
 }

@@ -1,18 +1,20 @@
 const FONT_SIZE = 13;
 const LINE_HEIGHT = 19;
-/** Of a monospaced font, by its size. */
+/** The width of a character in a monospaced font, which is proportional to the font size. */
 const CHARACTER_WIDTH = 0.602 * FONT_SIZE;
 const MARGIN = 20;
 const BAR_HEIGHT = 34;
 
-/** Colours by how a line begins: headings of the demo, commands, and all else. */
+/**
+ * The text colors for the demo's headings, for commands and for all other lines. The start of a line selects its color.
+ */
 const STYLES = [
   { pattern: /^\[\d\d:\d\d\] /, fill: "#7ee787" },
   { pattern: /^\$ /, fill: "#79c0ff" },
   { pattern: /^/, fill: "#c9d1d9" },
 ] as const;
 
-/** What a terminal has shown, as an SVG picture that needs no font of its own. */
+/** Renders a terminal transcript as an SVG image that needs no embedded font. */
 export function terminalPicture(transcript: string, title: string): string {
   const lines = transcript.trimEnd().split("\n");
   const width = Math.ceil(Math.max(...lines.map(({ length }) => length)) * CHARACTER_WIDTH) + 2 * MARGIN;

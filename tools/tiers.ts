@@ -25,7 +25,7 @@ const integration: readonly Step[] = [
   { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
 ];
 
-/** Runs beside real etcd and real API servers, which it downloads or builds. */
+/** Tests against real etcd and real API servers, which this tier downloads or builds. */
 const compat: readonly Step[] = [
   build,
   programs,
@@ -48,7 +48,7 @@ const e2e: readonly Step[] = [
   },
 ];
 
-/** No step of these tiers judges real time, so none is retried. */
+/** No step of these tiers asserts on real time, so none is retried. */
 const untimed: readonly Step[] = [
   { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
   { name: "check", command: ["npm", "run", "--silent", "check"] },
@@ -58,10 +58,10 @@ const untimed: readonly Step[] = [
 /** Together these take half an hour on two slow cores. */
 const TOO_SLOW_FOR_CI = new Set(["package", "membership-untimed", "etcd-common", "control-plane-short"]);
 
-/** `.ci/run`. */
+/** The steps that `.ci/run` runs. */
 const ci = untimed.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
 
-/** Everything in its long form, and every test that judges real time. */
+/** The long form of every suite, and every test that asserts on real time. */
 const verify: readonly Step[] = [
   ...untimed,
   { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },

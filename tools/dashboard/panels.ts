@@ -17,11 +17,11 @@ export interface Stat extends PanelBase {
   readonly query: Query;
   /** Shows the series' legend instead of its value. */
   readonly showsLegend?: boolean;
-  /** The color below the first step, and then each step's color from its value on. */
+  /** The base color, followed by thresholds. Each threshold's color applies from its value upward. */
   readonly colors: readonly [base: string, ...steps: (readonly [from: number, color: string])[]];
 }
 
-/** Queries over time. */
+/** A graph of one or more queries over time. */
 export interface Graph extends PanelBase {
   readonly kind: "graph";
   readonly queries: readonly Query[];
@@ -60,7 +60,7 @@ function stat(title: string, unit: string, description: string, expr: string, co
   return { kind: "stat", title, unit, description, query: { expr, legend: title }, colors };
 }
 
-/** A stat that shows one label of its series. */
+/** Returns a stat panel that shows one label of its series. */
 function labelStat(title: string, description: string, query: Query, colors: Stat["colors"]): Stat {
   return { kind: "stat", title, unit: "none", description, query, colors, showsLegend: true };
 }
@@ -230,7 +230,7 @@ const OPERATOR: readonly Graph[] = [
   }),
 ];
 
-/** What the dashboard shows, from top to bottom. */
+/** The dashboard's rows, from top to bottom. */
 export const ROWS: readonly Row[] = [
   { title: "Overview", panels: OVERVIEW },
   { title: "Requests", panels: REQUESTS },

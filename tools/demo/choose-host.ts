@@ -1,19 +1,22 @@
 import { DemoError } from "./demo-error.ts";
 
-/** Where a throwaway Kubernetes runs: in Docker by kind, or right on this machine. */
+/** The place where a throwaway Kubernetes runs: in Docker with kind, or directly on this machine. */
 export type Host = "kind" | "machine";
 
-/** What the choice depends on. */
+/** The facts that determine the choice of host. */
 export interface HostChoiceInputs {
   /** The value of `--on`. */
   readonly requested: string | undefined;
-  /** Why kind cannot be used, if it cannot. */
+  /** The reason why kind cannot be used, or undefined if it can. */
   readonly kindUnavailableReason: string | undefined;
   readonly isRootOnLinux: boolean;
   readonly isTerminal: boolean;
 }
 
-/** kind comes first, since it needs no root and installs nothing. Where both would do, a person at a terminal is asked. */
+/**
+ * Chooses the host. kind is preferred, because it needs no root and installs nothing. Returns "ask" if both hosts would
+ * work and the demo runs in a terminal.
+ */
 export function chooseHost({
   requested,
   kindUnavailableReason,
@@ -33,7 +36,7 @@ export function chooseHost({
   );
 }
 
-/** The host that `--on` names. */
+/** Validates the value of `--on` and returns it as a host. */
 export function parseHost(value: string | undefined): Host | undefined {
   if (value === undefined || value === "kind" || value === "machine") return value;
   throw new DemoError(`--on takes kind or machine, not ${value}`);

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runCommand, type Program } from "./shell.ts";
 
-/** What a client needs of the Secret NAME-connection, as files. */
+/** The certificates and the key from the Secret NAME-connection, as temporary files for a client. */
 export class ClientFiles {
-  /** Tells the client where they are. */
+  /** The environment variables that point the client to the files. */
   readonly env: Readonly<Record<string, string>>;
   readonly #folder: string;
 

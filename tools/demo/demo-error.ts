@@ -1,4 +1,4 @@
-/** A demo that cannot go on; the message says why and what to do. */
+/** An error that stops the demo. Its message explains the cause and what to do. */
 export class DemoError extends Error {
   override readonly name = "DemoError";
 }

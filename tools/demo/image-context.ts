@@ -9,7 +9,10 @@ import { DemoError } from "./demo-error.ts";
 /** The build context of the demo's image. */
 export const imageContextFolder = join(cacheFolder(), "demo-image");
 
-/** Fills the build context with the built files and their packages. An installed package has no sources and no lock file. */
+/**
+ * Fills the build context with the built files and their dependencies. It uses built files because an installed package
+ * has no sources and no lock file.
+ */
 export function writeImageContext(): string {
   if (!existsSync(join(repositoryRoot, "dist/lib/tools")))
     throw new DemoError('the build is missing: run "npm run build"');

@@ -13,17 +13,20 @@ const PREREQUISITES = [
   ["docker", ["buildx", "version"], "Docker lacks buildx, which builds the image"],
 ] as const;
 
-/** The demo's own, so that the user's current context stays as it is. It is there as long as the cluster may be. */
+/**
+ * A separate kubeconfig for the demo, so that the user's current context does not change. The file exists whenever the
+ * cluster might exist.
+ */
 export const kindKubeconfig = join(cacheFolder(), "kind-kubeconfig");
 const CLUSTER_FLAGS = [`--name=${NAME}`, `--kubeconfig=${kindKubeconfig}`] as const;
 
-/** Why kind cannot make a cluster here, if it cannot. */
+/** Returns the reason why kind cannot create a cluster on this machine, or undefined if it can. */
 export function findKindProblem(): string | undefined {
   const options = { stdio: "ignore", timeout: CHECK_TIMEOUT_MS } as const;
   return PREREQUISITES.find(([program, args]) => spawnSync(program, args, options).status !== 0)?.[2];
 }
 
-/** Makes the demo's cluster, or takes that of an earlier run; gives its context. */
+/** Creates the demo's cluster, or reuses the one from an earlier run. Returns the name of its context. */
 export async function kindUp(): Promise<string> {
   mkdirSync(cacheFolder(), { recursive: true });
   appendFileSync(kindKubeconfig, "", { mode: 0o600 });
@@ -35,7 +38,7 @@ export async function kindUp(): Promise<string> {
   return `kind-${NAME}`;
 }
 
-/** Deletes the demo's cluster; false if the demo has made none. */
+/** Deletes the demo's cluster. Returns false if the demo has not created one. */
 export async function kindDown(): Promise<boolean> {
   if (!existsSync(kindKubeconfig)) return false;
   await runCommand(KIND, ["delete", "cluster", ...CLUSTER_FLAGS]);

@@ -4,13 +4,16 @@ import { runCommand, type Program } from "./shell.ts";
 
 const LABEL = "kvorum.io/demo";
 
-/** The manifest of a namespace that the demo owns. */
+/** Returns the manifest of a namespace that the demo owns. */
 export function demoNamespace(name: string): string {
   const labels = { [LABEL]: "true", "pod-security.kubernetes.io/enforce": "restricted" };
   return stringify({ apiVersion: "v1", kind: "Namespace", metadata: { name, labels } });
 }
 
-/** Refuses namespaces that exist and that the demo did not create, because `--down` deletes them with all they hold. */
+/**
+ * Throws if one of the namespaces exists and the demo did not create it, because `--down` deletes the namespaces with
+ * all their contents.
+ */
 export async function requireOwnNamespaces(kubectl: Program, names: readonly string[]): Promise<void> {
   const listed = await runCommand(kubectl, ["get", "namespaces", `--selector=!${LABEL}`, "--output=name"], {
     isQuiet: true,

@@ -4,7 +4,10 @@ import type { Program } from "./shell.ts";
 
 const START_TIMEOUT_MS = 30_000;
 
-/** `kubectl port-forward` to a Service, on a local port of its own choice. The members' certificates name localhost. */
+/**
+ * Runs `kubectl port-forward` to a Service, on a local port that kubectl chooses. TLS works because the members'
+ * certificates include localhost.
+ */
 export class PortForward {
   readonly endpoint: string;
   readonly #child: ChildProcess;

@@ -17,7 +17,7 @@ export interface DemoOptions extends TargetOptions {
   readonly namespace: string;
 }
 
-/** The whole demo; what it makes stays until `tearDown`. */
+/** Runs the whole demo. The objects that it creates remain until `tearDown`. */
 export async function runDemo(options: DemoOptions): Promise<void> {
   if (options.context !== undefined)
     await requireOwnNamespaces(programsForContext(options.context).kubectl, demoNamespaces(options));
@@ -48,7 +48,10 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   );
 }
 
-/** Removes all that the demo has made: clusters first, so that their operator still looks after them. */
+/**
+ * Removes everything that the demo has created. The clusters are deleted first, while the operator is still running to
+ * clean up after them.
+ */
 export async function tearDown(options: DemoOptions): Promise<void> {
   if (options.context === undefined) {
     await removeThrowaway(options);
@@ -190,13 +193,13 @@ class Demo {
 
   async #plugin(command: readonly string[]): Promise<void> {
     const { kubectl } = this.#target;
-    // kubectl finds a plugin on the PATH, and takes no flag before the plugin's name.
+    // kubectl finds a plugin on the PATH, and accepts no flags before the plugin's name.
     const PATH = [dirname(KVORUM.path), dirname(kubectl.path), process.env["PATH"] ?? ""].join(delimiter);
     const args = ["kvorum", ...command, `--namespace=${this.#namespace}`, ...(kubectl.args ?? [])];
     await runCommand({ ...kubectl, args: [] }, args, { env: { PATH } });
   }
 
-  /** All members vote, and no more pods than that are there. */
+  /** Waits until the cluster has `count` voters, all of them are ready, and there are no extra pods. */
   async #waitForVoters(cluster: string, count: number): Promise<void> {
     await this.#kubectl([
       "wait",
@@ -218,7 +221,10 @@ class Demo {
     ]);
   }
 
-  /** The examples run the operator's own image; on a node that must not pull, they have to say so. */
+  /**
+   * Adds `pullPolicy: Never` to an example if the node must not pull the image. The examples run the operator's own
+   * image.
+   */
   #withPullPolicy(yaml: string): string {
     if (this.#target.pullPolicy !== "Never") return yaml;
     return yaml.replaceAll(/^( *)replicas: /gm, "$1image:\n$1  pullPolicy: Never\n$1replicas: ");

@@ -7,14 +7,14 @@ import { DemoError } from "./demo-error.ts";
 /** Longer than any step of the demo takes on a slow machine. */
 const COMMAND_TIMEOUT_MS = 15 * 60_000;
 
-/** A program as it is shown and where it is. */
+/** A program that the demo runs, with its path and the name that the demo prints for it. */
 export interface Program {
   readonly displayName: string;
   readonly path: string;
   readonly args?: readonly string[];
 }
 
-/** This package's own command. `kvorum demo` says in the variable how the user can type it. */
+/** This package's own command. `kvorum demo` sets KVORUM_COMMAND to the form in which the user can type it. */
 export const KVORUM: Program = {
   displayName: process.env["KVORUM_COMMAND"] ?? join(repositoryRoot, "dist/bin/kvorum"),
   path: join(repositoryRoot, "dist/bin/kvorum"),
@@ -22,29 +22,29 @@ export const KVORUM: Program = {
 
 const startMs = performance.now();
 
-/** How the demo shows where it is: since its start, in minutes and seconds. */
+/** Returns the time since the demo started, as MM:SS. */
 function formatElapsed(): string {
   const seconds = Math.floor((performance.now() - startMs) / 1000);
   return `${String(Math.floor(seconds / 60)).padStart(2, "0")}:${String(seconds % 60).padStart(2, "0")}`;
 }
 
-/** Announces a part of the demo. */
+/** Prints the heading of a part of the demo. */
 export function printHeading(text: string): void {
   console.log(`\n[${formatElapsed()}] ${text}`);
 }
 
-/** What a command is run with beside its arguments. */
+/** Options for `runCommand`. */
 export interface CommandOptions {
-  /** Given to its standard input. */
+  /** Text for the command's standard input. */
   readonly input?: string;
-  /** Neither the command nor its output is shown. */
+  /** Whether to hide the command and its output. */
   readonly isQuiet?: boolean;
-  /** The file that its output is for, which is not shown then. */
+  /** A file name to print as a redirection (`> FILE`). The output is then hidden, and the caller writes the file. */
   readonly outputFile?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Prints a command as a user would type it, runs it, shows what it prints, and returns that. */
+/** Prints a command as a user would type it, runs it, and shows its output. Returns its standard output. */
 export async function runCommand(
   program: Program,
   args: readonly string[],
@@ -56,13 +56,13 @@ export async function runCommand(
   ].join(" ");
   if (!isQuiet) console.log(`$ ${line}${input === undefined ? "" : ` <<'EOF'\n${input.trimEnd()}\nEOF`}`);
   const child = spawn(program.path, [...(program.args ?? []), ...args], {
-    // Paths of the repository are shown, and typed, from its root on.
+    // The commands use paths that are relative to the repository root.
     cwd: repositoryRoot,
     stdio: ["pipe", "pipe", "pipe"],
     env: { ...process.env, ...env },
     timeout: COMMAND_TIMEOUT_MS,
   });
-  // A program that ends without reading it says why by its exit code.
+  // Ignore write errors. If the program exits without reading its input, its exit code reports the failure.
   child.stdin.on("error", () => {}).end(input);
   let output = "";
   let errors = "";

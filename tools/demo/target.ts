@@ -10,15 +10,15 @@ import { imageContextFolder, writeImageContext } from "./image-context.ts";
 import { kindDown, kindKubeconfig, findKindProblem, kindUp } from "./kind-cluster.ts";
 import { printHeading, runCommand, type Program } from "./shell.ts";
 
-/** The Kubernetes that the demo runs on, and with what. */
+/** The Kubernetes cluster that the demo runs on, with the tools and the image to use. */
 export interface Target {
   readonly kubectl: Program;
   readonly helm: Program;
   /** Repository and tag of the image that runs everything. */
   readonly image: string;
-  /** Which image the tag means now, where a tag of this machine comes to mean another one with each build. */
+  /** The ID of a locally built image. The tag alone does not identify it, because every build reuses the same tag. */
   readonly imageId?: string;
-  /** Never on a node that has it already. */
+  /** "Never" if the image has been loaded onto the node. */
   readonly pullPolicy: "IfNotPresent" | "Never";
 }
 
@@ -32,7 +32,7 @@ const DEV_IMAGE = "localhost/kvorum:dev";
 
 const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
 
-/** The user's own Kubernetes, or a throwaway one. */
+/** Prepares the user's own Kubernetes cluster, or starts a throwaway one. */
 export async function prepareTarget({ context, image, on }: TargetOptions): Promise<Target> {
   if (context !== undefined) return contextTarget(context, image);
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
@@ -41,7 +41,7 @@ export async function prepareTarget({ context, image, on }: TargetOptions): Prom
   return host === "kind" ? startKindTarget(image) : startMachineTarget(image);
 }
 
-/** Removes the throwaway Kubernetes wherever it runs, or only where `--on` says. */
+/** Removes the throwaway Kubernetes from both hosts, or only from the one that `--on` names. */
 export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
   const host = parseHost(on);
   rmSync(imageContextFolder, { recursive: true, force: true });
@@ -111,7 +111,7 @@ async function contextTarget(context: string, image: string | undefined): Promis
   return { ...base, image: DEV_IMAGE, imageId: await buildAndLoadImage(context), pullPolicy: "Never" };
 }
 
-/** The user's own kubectl and Helm, or else ours, for one context. */
+/** Returns kubectl and Helm, configured for one context. Programs on the PATH are preferred over those in the cache. */
 export function programsForContext(context: string): Pick<Target, "kubectl" | "helm"> {
   if (findOnPath("kubectl") === undefined) useQuickestKubernetes("kubectl");
   const kubectl = { displayName: "kubectl", path: findOnPath("kubectl") ?? kubernetesBinary("kubectl") };
@@ -122,7 +122,10 @@ export function programsForContext(context: string): Pick<Target, "kubectl" | "h
   };
 }
 
-/** Builds the image by docker and loads it into a kind or minikube cluster; others have to pull one. Gives its id. */
+/**
+ * Builds the image with Docker, loads it into a kind or minikube cluster, and returns its ID. Throws for other
+ * clusters, which must pull an image from a registry.
+ */
 async function buildAndLoadImage(context: string): Promise<string> {
   const folder = writeImageContext();
   const kind = /^kind-(.+)$/.exec(context)?.[1];

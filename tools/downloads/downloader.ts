@@ -11,21 +11,30 @@ const STALL_LIMIT_SECONDS = 15;
 const BYTES_PER_SECOND_MIN = 20_000;
 const TRANSFER_TIMEOUT_SECONDS = 900;
 const FILE_BYTES_MAX = 1 << 30;
-/** curl's exit codes for a connection that ended early: HTTP/2, partial file, empty reply, send, receive, HTTP/2 stream. */
+/**
+ * curl's exit codes for an interrupted transfer: HTTP/2 error, partial file, empty reply, send error, receive error and
+ * HTTP/2 stream error.
+ */
 const INTERRUPTED_EXIT_CODES = new Set([16, 18, 52, 55, 56, 92]);
-/** And for a host that is out of reach: proxy's name, host's name, connect, timeout, handshake, certificate. */
+/**
+ * curl's exit codes for an unreachable host: unresolved proxy, unresolved host, failed connection, timeout, failed TLS
+ * handshake and untrusted certificate.
+ */
 const UNREACHABLE_EXIT_CODES = new Set([5, 6, 7, 28, 35, 60]);
 
-/** A program cannot be had from its release; there are other ways to get it. */
+/** A program could not be downloaded from its release. The caller can fall back to another source. */
 export class DownloadError extends Error {}
 
 export interface DownloaderOptions {
-  /** Serves `https://HOST/PATH` as `MIRROR/HOST/PATH`. */
+  /** The URL of a mirror that serves `https://HOST/PATH` as `MIRROR/HOST/PATH`. */
   readonly mirror?: string | undefined;
   readonly stallLimitSeconds?: number;
 }
 
-/** Fetches released programs with curl, which knows the user's proxies and authorities. A host that is out of reach is waited for once. */
+/**
+ * Downloads released programs with curl, which uses the user's proxy and CA settings. Once a host has been unreachable,
+ * later downloads from it fail immediately.
+ */
 export class Downloader {
   readonly #options: DownloaderOptions;
   readonly #unreachableHosts = new Set<string>();
@@ -35,8 +44,8 @@ export class Downloader {
   }
 
   /**
-   * Gives the path of the program in a scratch folder, where an archive stays for its other programs. Nothing is unpacked or
-   * made executable before its checksum has matched.
+   * Downloads a program into a scratch folder and returns its path. An archive stays in the folder, so that its other
+   * programs need no second download. Nothing is extracted or made executable before its checksum has been verified.
    */
   fetchProgram(file: ReleasedFile, folder: string): string {
     const verified = join(folder, basename(file.url));
@@ -73,7 +82,8 @@ export class Downloader {
     const { mirror, stallLimitSeconds = STALL_LIMIT_SECONDS } = this.#options;
     const source = mirror === undefined ? url : `${mirror.replace(/\/$/, "")}/${url.slice("https://".length)}`;
     const settings = {
-      // A checksum is worth as much as the connection that it came by: no redirect leads from TLS to plain HTTP.
+      // A checksum is only as trustworthy as the connection that delivered it, so redirects from HTTPS to HTTP are
+      // forbidden.
       "proto-redir": source.startsWith("http://") ? "=http,https" : "=https",
       "connect-timeout": CONNECT_TIMEOUT_SECONDS,
       "speed-limit": BYTES_PER_SECOND_MIN,

@@ -1,24 +1,24 @@
 import type { Architecture } from "../architecture.ts";
 
-/** Where its makers publish a program for Linux. */
+/** The download location of a program's official Linux release. */
 export interface ReleasedFile {
   readonly url: string;
-  /** Holds the file's SHA-256: alone, or in a list as `sha256sum` prints it. */
+  /** The URL of a file with the SHA-256 checksum, either alone or in a list in `sha256sum` format. */
   readonly checksumUrl: string;
-  /** The program's path in the file, if that is a gzipped tar archive. */
+  /** The program's path in the archive, if the file is a gzipped tar archive. */
   readonly member?: string;
 }
 
-/** The layout of one release. */
+/** Maps a program and an architecture to a file of one release. */
 export type ReleaseLayout = (program: string, architecture: Architecture) => ReleasedFile;
 
-/** Each program by itself, with its checksum beside it. */
+/** Returns the layout of a Kubernetes release, in which each program is a separate file with its own checksum file. */
 export function kubernetesRelease(version: string): ReleaseLayout {
   return (program, architecture) =>
     withChecksumUrl(`https://dl.k8s.io/release/${version}/bin/linux/${architecture}/${program}`);
 }
 
-/** As etcd's scripts/build-binary.sh and scripts/release.sh make it. */
+/** Returns the layout that etcd's scripts/build-binary.sh and scripts/release.sh produce. */
 export function etcdRelease(version: string): ReleaseLayout {
   const folder = gitHubReleaseUrl("etcd-io/etcd", version);
   return (program, architecture) => {
@@ -27,7 +27,7 @@ export function etcdRelease(version: string): ReleaseLayout {
   };
 }
 
-/** As CoreDNS's Makefile.release makes it. */
+/** Returns the layout that CoreDNS's Makefile.release produces. */
 export function corednsRelease(version: string): ReleaseLayout {
   const folder = gitHubReleaseUrl("coredns/coredns", version);
   return (program, architecture) => ({
@@ -36,7 +36,7 @@ export function corednsRelease(version: string): ReleaseLayout {
   });
 }
 
-/** As Helm's scripts/get-helm-3 reads it. */
+/** Returns the layout that Helm's scripts/get-helm-3 expects. */
 export function helmRelease(version: string): ReleaseLayout {
   return (program, architecture) => ({
     ...withChecksumUrl(`https://get.helm.sh/helm-${version}-linux-${architecture}.tar.gz`),
@@ -44,7 +44,7 @@ export function helmRelease(version: string): ReleaseLayout {
   });
 }
 
-/** As the S3 gateway's .goreleaser.yaml makes it. */
+/** Returns the layout that the S3 gateway's .goreleaser.yaml produces. */
 export function versitygwRelease(version: string): ReleaseLayout {
   const folder = gitHubReleaseUrl("versity/versitygw", version);
   return (program, architecture) => {

@@ -5,11 +5,14 @@ import { cacheFolder } from "../cache-folder.ts";
 import { Downloader, DownloadError } from "./downloader.ts";
 import type { ReleaseLayout } from "./released-file.ts";
 
-/** `off`, or the URL of a mirror. */
+/** Either `off`, which disables downloads, or the URL of a mirror. */
 const setting = process.env["KVORUM_DOWNLOADS"] ?? "";
 const downloader = new Downloader(setting === "" ? {} : { mirror: setting });
 
-/** Hands over programs of a release one by one, each verified; stops at the first that cannot be had, and says why. */
+/**
+ * Downloads and verifies programs of a release one by one, and calls `use` for each. Stops at the first failed download
+ * and logs the reason.
+ */
 export function downloadReleasedPrograms(
   layout: ReleaseLayout,
   names: readonly string[],

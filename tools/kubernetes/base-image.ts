@@ -7,13 +7,16 @@ import { NODE_VERSION } from "../pinned-node.ts";
 import { buildah } from "./buildah.ts";
 import { imageFolder } from "./layout.ts";
 
-/** What stands for the public Node image where no registry of images is: Debian's packages and npm's Node. */
+/**
+ * A substitute for the public Node image when no image registry is reachable. It is built from Debian packages and the
+ * Node binary from npm.
+ */
 export const BASE_IMAGE = "localhost/kvorum-node:26";
 
 const run = promisify(execFile);
 const STEP_TIMEOUT_MS = 300_000;
 const DEBIAN = "bookworm";
-/** What Node needs, and a shell to build in. */
+/** The packages that Node needs, and a shell for the build steps. */
 const PACKAGES = "libstdc++6,libatomic1,netbase,dash,coreutils,findutils";
 const NPM = "npm@11";
 const DOCKERFILE = `FROM scratch
@@ -23,7 +26,7 @@ COPY node /usr/local/bin/node
 RUN mv /usr/local/lib/node_modules/package /usr/local/lib/node_modules/npm && ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm
 `;
 
-/** Makes the base image unless it is there and of this Node; gives its name. */
+/** Builds the base image, unless it already exists for this Node version. Returns its name. */
 export async function baseImage(log: (line: string) => void): Promise<string> {
   const stamp = `${DEBIAN} ${PACKAGES} ${NPM} ${process.version}\n${DOCKERFILE}`;
   const stampFile = join(imageFolder, "base.stamp");
@@ -43,7 +46,7 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   return BASE_IMAGE;
 }
 
-/** The same for another architecture, without npm and with the pinned Node; gives its name. */
+/** Builds the base image for another architecture, with the pinned Node and without npm. Returns its name. */
 export async function crossBaseImage(architecture: Architecture): Promise<string> {
   const node = `node-linux-${NODE_ARCH[architecture]}`;
   const name = `${BASE_IMAGE}-${architecture}`;
@@ -69,7 +72,7 @@ async function writeDebianRoot(archive: string, ...flags: readonly string[]): Pr
   });
 }
 
-/** A package as it is published: those of npm and Node hold all that they need. */
+/** Downloads the published tarball of an npm package. The packages of npm and Node are self-contained. */
 async function downloadNpmPackage(name: string, folder: string, file: string): Promise<void> {
   const { stdout } = await run("npm", ["pack", "--silent", name, "--pack-destination", folder], {
     timeout: STEP_TIMEOUT_MS,

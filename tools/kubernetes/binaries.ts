@@ -26,7 +26,7 @@ const RELEASES: Readonly<Record<string, string>> = {
 export const KUBERNETES_MINORS: readonly string[] = Object.keys(RELEASES);
 export const NEWEST_KUBERNETES_MINOR = "1.37";
 const NEWEST_ON_CONDA = "1.34";
-/** The release of Kubernetes in use. The tests keep the newest; the demo calls `useQuickestKubernetes`. */
+/** The Kubernetes version in use. The tests default to the newest, and the demo calls `useQuickestKubernetes`. */
 export let KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? NEWEST_KUBERNETES_MINOR;
 const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
@@ -39,7 +39,7 @@ const kubernetes = (name: string, seconds: number): GoProgram => ({
 });
 const VERSION = "k8s.io/component-base/version";
 
-/** Kubernetes' own programs of one minor version, and where to get them. */
+/** Returns the Kubernetes programs of one minor version and their sources. */
 export function kubernetesModule(minor: string): GoModule {
   const release = RELEASES[minor];
   if (release === undefined)
@@ -70,7 +70,7 @@ const ADD_ONS: readonly GoModule[] = [
     name: "coredns",
     require: [`github.com/coredns/coredns@${COREDNS}`],
     released: corednsRelease(COREDNS),
-    // An older one, which knows all that a throwaway cluster asks of it.
+    // An older version, which has every feature that a throwaway cluster needs.
     conda: ["coredns=1.8.4"],
     builds: [{ name: "coredns", path: "github.com/coredns/coredns", seconds: 300 }],
   },
@@ -90,12 +90,15 @@ const S3_GATEWAY: GoModule = {
   builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw", seconds: 150 }],
 };
 
-/** Downloads or builds what is missing of Kubernetes, CoreDNS and Helm. */
+/** Downloads or builds the missing programs of Kubernetes, CoreDNS and Helm. */
 export function clusterBinaries(): void {
   goBinaries([kubernetesModule(KUBERNETES_MINOR), ...ADD_ONS]);
 }
 
-/** The same with an S3 gateway and etcd, for the tests. Returns the folder of all programs but Kubernetes' own. */
+/**
+ * Like `clusterBinaries`, but also fetches an S3 gateway and etcd for the tests. Returns the folder that holds all
+ * programs except those of Kubernetes.
+ */
 export function kubernetesBinaries(): string {
   clusterBinaries();
   s3GatewayBinary();
@@ -119,22 +122,22 @@ export function useQuickestKubernetes(onlyProgram?: string): void {
     NEWEST_KUBERNETES_MINOR;
 }
 
-/** Where `clusterBinaries` puts one of Kubernetes' own programs. */
+/** Returns the path at which `clusterBinaries` puts a Kubernetes program. */
 export function kubernetesPath(name: string): string {
   return programPath(kubernetesModule(KUBERNETES_MINOR), name);
 }
 
-/** The program of the S3 gateway alone, for tests that need no Kubernetes. */
+/** Fetches only the S3 gateway and returns its path, for tests that need no Kubernetes. */
 export function s3GatewayBinary(): string {
   return goBinary([S3_GATEWAY], "versitygw");
 }
 
-/** One program alone, for those who start no whole Kubernetes. */
+/** Fetches a single program and returns its path, for callers that do not start a whole cluster. */
 export function kubernetesBinary(name: string): string {
   return goBinary([kubernetesModule(KUBERNETES_MINOR), ...ADD_ONS], name);
 }
 
-/** One of Kubernetes' own programs of the given minor version, whatever KVORUM_KUBERNETES says. */
+/** Fetches a Kubernetes program of the given minor version, regardless of KVORUM_KUBERNETES, and returns its path. */
 export function kubernetesBinaryForVersion(minor: string, name: string): string {
   return goBinary([kubernetesModule(minor)], name);
 }

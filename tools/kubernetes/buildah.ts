@@ -4,18 +4,27 @@ import { join } from "node:path";
 import { imageFolder } from "./layout.ts";
 
 const BUILD_TIMEOUT_MS = 20 * 60_000;
-/** Layers that are kept to make the next build quick; each build of changed sources adds about ten, 25 MB each. */
+/**
+ * The maximum number of layers to cache for later builds. Each build of changed sources adds about ten layers of 25 MB
+ * each.
+ */
 const LAYER_LIMIT = 200;
-/** How much of its output is shown when it fails. */
+/** The number of output lines to show when buildah fails. */
 const ERROR_OUTPUT_LINES = 40;
-/** Processes and mounts of its own: whatever buildah started ends with it, also when it is stopped midway. */
+/**
+ * Gives buildah its own PID and mount namespaces, so that its child processes and mounts disappear with it, even if it
+ * is interrupted.
+ */
 const UNSHARE_FLAGS = ["--pid", "--mount", "--mount-proc", "--fork", "--kill-child"] as const;
 const storage = join(imageFolder, "storage");
 
-/** Runs buildah on storage of our own, apart from that of podman and of buildah's other users; gives what it printed. */
+/**
+ * Runs buildah with private storage, separate from that of podman and of other buildah users. Returns its standard
+ * output.
+ */
 export async function buildah(command: string, ...args: readonly string[]): Promise<string> {
   mkdirSync(imageFolder, { recursive: true });
-  // What it remembers of its mounts: they end with it.
+  // buildah records its mounts in this folder. The mounts disappear when it exits, so each run gets a new folder.
   const runFolder = mkdtempSync(join(imageFolder, "run-"));
   try {
     const options = ["--root", storage, "--runroot", runFolder, "--storage-driver", "overlay"];
@@ -25,7 +34,10 @@ export async function buildah(command: string, ...args: readonly string[]): Prom
   }
 }
 
-/** Begins anew when old layers have piled up: buildah cannot tell those that the next build wants from the others. */
+/**
+ * Deletes the whole storage if it has too many layers, because buildah cannot determine which layers the next build
+ * will need.
+ */
 export function clearLayersOverLimit(): void {
   const layers = join(storage, "overlay");
   if (existsSync(layers) && readdirSync(layers).length > LAYER_LIMIT) rmSync(storage, { recursive: true, force: true });
@@ -36,7 +48,7 @@ async function run(program: string, args: readonly string[]): Promise<string> {
     stdio: ["ignore", "pipe", "pipe"],
     timeout: BUILD_TIMEOUT_MS,
     killSignal: "SIGKILL",
-    // A chroot needs no more rights than root has in a container, and it has the host's network.
+    // chroot isolation needs no more privileges than root has in a container, and it uses the host's network.
     env: { ...process.env, BUILDAH_ISOLATION: "chroot" },
   });
   let combinedOutput = "";

@@ -17,7 +17,7 @@ const newKeyFlags = (name: string): readonly string[] => [
   `${name}.key`,
 ];
 
-/** Everyone who speaks to the API server, by the subject that says what they may do. */
+/** The API server's clients, each with the certificate subject that determines its permissions. */
 const CLIENTS = {
   admin: "/O=system:masters/CN=admin",
   node: `/O=system:nodes/CN=system:node:${nodeName}`,
@@ -27,7 +27,7 @@ const CLIENTS = {
 } as const;
 export type Client = keyof typeof CLIENTS;
 
-/** Makes the authority, all certificates and kubeconfigs of one cluster. */
+/** Creates the CA, the certificates and the kubeconfigs of one cluster. */
 export function makeCertificates(): void {
   mkdirSync(pkiFolder, { recursive: true, mode: 0o700 });
   openssl("req", "-x509", ...newKeyFlags("ca"), "-days", DAYS, "-subj", "/CN=kvorum-throwaway-ca", "-out", "ca.crt");
@@ -44,7 +44,7 @@ export function makeCertificates(): void {
   }
 }
 
-/** The kubeconfig of one of them; the administrator's is the one for users. */
+/** Returns the path of a client's kubeconfig. Users work with the administrator's. */
 export function clientKubeconfigPath(client: Client): string {
   return client === "admin" ? kubeconfigPath : join(pkiFolder, `${client}.kubeconfig`);
 }
@@ -62,7 +62,10 @@ function readBase64(file: string): string {
   return readFileSync(join(pkiFolder, file)).toString("base64");
 }
 
-/** Self-contained, so that it works wherever it is copied; JSON is YAML. */
+/**
+ * Returns a kubeconfig with embedded credentials, so that it works wherever it is copied. It is JSON, which is valid
+ * YAML.
+ */
 function kubeconfig(client: Client): string {
   const name = "kvorum-throwaway";
   return `${JSON.stringify(

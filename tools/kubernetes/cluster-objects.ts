@@ -1,10 +1,10 @@
 import { addresses } from "./layout.ts";
 import { COREDNS_IMAGE } from "./program-image.ts";
 
-/** The provisioner's name, as claims and volumes carry it. */
+/** The provisioner's name, as it appears on claims and volumes. */
 export const PROVISIONER = "kvorum.io/folder";
 
-/** What a fresh API server is told first: cluster DNS and the storage classes. */
+/** Returns the objects to create in a new cluster: cluster DNS and the storage classes. */
 export function clusterObjects(): readonly object[] {
   return [...storage(), ...dnsAccess(), ...dns()];
 }
@@ -54,7 +54,10 @@ function dnsAccess(): readonly object[] {
   ];
 }
 
-/** No forwarding: the cluster knows its own names only, and nothing in it depends on the world. */
+/**
+ * CoreDNS forwards no queries. The cluster resolves only its own names, so nothing in it depends on the outside
+ * network.
+ */
 const COREFILE = `.:53 {
   errors
   health

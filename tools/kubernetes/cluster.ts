@@ -6,7 +6,8 @@ import { buildImage, KVORUM_IMAGE, type ImageOptions } from "./image.ts";
 import { programImage } from "./program-image.ts";
 
 /*
- * The throwaway Kubernetes, for the demo and the end-to-end tests: all that they may use of this folder.
+ * The public interface of the throwaway Kubernetes. The demo and the end-to-end tests may use only these exports of
+ * this folder.
  */
 export { down, type DownOptions } from "./down.ts";
 export { builtImageId } from "./image.ts";
@@ -18,22 +19,28 @@ export { startClusterProgram, stopClusterProgram } from "./programs.ts";
 export { up, type UpOptions } from "./up.ts";
 export { pollUntil } from "./poll-until.ts";
 
-/** Helm 3, of a release that knows the cluster's. */
+/** The path of a Helm 3 release that supports the cluster's Kubernetes version. */
 export const helmPath = join(binFolder(), "helm");
 
-/** Builds the image of this checkout, gives it to the node, and tells its name for `imagePullPolicy: Never`. */
+/**
+ * Builds the image of this checkout and loads it onto the node. Returns its name, for use with `imagePullPolicy:
+ * Never`.
+ */
 export async function loadImage(options: ImageOptions = {}): Promise<string> {
   await importImages(await buildImage(options));
   return KVORUM_IMAGE;
 }
 
-/** Gives the node the image of an S3 server over a folder (its program is `/versitygw`) and tells its name. */
+/**
+ * Loads the image of a folder-backed S3 server onto the node, and returns its name. The image's program is
+ * `/versitygw`.
+ */
 export function loadS3Gateway(): Promise<string> {
   s3GatewayBinary();
   return loadProgram("versitygw");
 }
 
-/** Gives the node an image that starts a static program of the cache, and tells its name. */
+/** Loads an image that runs a static program from the cache onto the node, and returns its name. */
 export async function loadProgram(program: string): Promise<string> {
   const image = `localhost/${program}:1`;
   await importImages(programImage(join(binFolder(), program), image));

@@ -8,7 +8,10 @@ import { containerdSocket, stateFolder } from "./layout.ts";
 const IMPORT_TIMEOUT_MS = 300_000;
 const run = promisify(execFile);
 
-/** Gives the node the images of an archive, unless it has them. Pods name them with `imagePullPolicy: Never`. */
+/**
+ * Imports the images of an archive into containerd, unless this version of the archive has already been imported. Pods
+ * must use them with `imagePullPolicy: Never`.
+ */
 export async function importImages(archive: string): Promise<void> {
   const { mtimeMs, size } = statSync(archive);
   const version = `${String(mtimeMs)} ${String(size)}`;
@@ -19,7 +22,7 @@ export async function importImages(archive: string): Promise<void> {
   writeFileSync(markerFile, version);
 }
 
-/** Whether containerd answers. */
+/** Checks whether containerd responds. */
 export async function isContainerdReady(): Promise<boolean> {
   return ctr("version").then(
     () => true,

@@ -7,13 +7,13 @@ import { clientKubeconfigPath } from "./certificates.ts";
 import { addresses, pkiFolder, stateFolder } from "./layout.ts";
 import type { Program } from "./program.ts";
 
-/** Which server keeps what the API server stores: etcd 3.6, or the one of this project. */
+/** The servers that can store the API server's data: etcd 3.6 or Kvorum. */
 export const STORES = ["etcd", "kvorum"] as const;
 export type Store = (typeof STORES)[number];
 
 const pki = (file: string): string => join(pkiFolder, file);
 
-/** The store under the API server. */
+/** Returns the program that stores the API server's data. */
 export function storeProgram(store: Store): Program {
   const kvorumPath = join(repositoryRoot, "dist/bin/etcd");
   if (store === "kvorum" && !existsSync(kvorumPath))
@@ -51,7 +51,7 @@ export const apiServer: Program = {
     "--allow-privileged",
     `--kubelet-client-certificate=${pki("admin.crt")}`,
     `--kubelet-client-key=${pki("admin.key")}`,
-    // By its name the node could not be found, and `kubectl logs` and `exec` would fail.
+    // The node's name does not resolve, so `kubectl logs` and `kubectl exec` would fail without this flag.
     "--kubelet-preferred-address-types=InternalIP",
   ],
 };

@@ -7,20 +7,23 @@ import { linkName, stateFolder } from "./layout.ts";
 import { podCgroupsAreBusy, removePodCgroups } from "./pod-cgroups.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 
-/** Whom to tell what happens. */
+/** Options for removing the cluster. */
 export interface DownOptions {
   readonly log?: (line: string) => void;
 }
 
 const CLEANUP_TIMEOUT_MS = 60_000;
 
-/** Ends the cluster, or what a crash left of it, and removes all its data. Image archives and build layers stay. */
+/**
+ * Stops the cluster, or cleans up after a crashed one, and removes all its data. Image archives and build layers are
+ * kept.
+ */
 export async function down(options: DownOptions = {}): Promise<void> {
   requireRootOnLinux();
   await withFileLock("kubernetes", () => removeCluster(options));
 }
 
-/** The same for those who have the lock already. */
+/** Like `down`, for callers that already hold the lock. */
 export async function removeCluster({ log = console.log }: DownOptions = {}): Promise<void> {
   if (!existsSync(stateFolder)) return;
   const startMs = performance.now();
@@ -35,19 +38,25 @@ export async function removeCluster({ log = console.log }: DownOptions = {}): Pr
   log(`${wasRunning ? "the cluster is gone" : "removed what was left of a cluster"} (${seconds} s)`);
 }
 
-/** The host's end of the cable, and with it the route: the kernel removes them too, but in its own time. */
+/**
+ * Removes the host's end of the veth pair, and with it the route. The kernel would also remove them, but only after a
+ * delay.
+ */
 function removeLink(): void {
   if (linkExists()) spawnSync("ip", ["link", "delete", linkName], { timeout: CLEANUP_TIMEOUT_MS });
   if (linkExists())
     throw new Error(`the interface ${linkName} could not be removed: try \`ip link delete ${linkName}\``);
 }
 
-/** Whether the host's end of the cable to the node is there. */
+/** Checks whether the host's end of the veth pair to the node exists. */
 export function linkExists(): boolean {
   return spawnSync("ip", ["link", "show", linkName], { timeout: CLEANUP_TIMEOUT_MS }).status === 0;
 }
 
-/** The machine has mounts of its own, so there are none; but nothing is removed below a mount that somebody made. */
+/**
+ * Unmounts everything under the state folder, so that removing the folder deletes nothing on another file system. There
+ * are normally no such mounts, because the machine has its own mount namespace.
+ */
 function unmountLeftovers(): void {
   const mountPoints = readFileSync("/proc/self/mountinfo", "utf8")
     .split("\n")

@@ -4,10 +4,13 @@ import { cacheFolder } from "../cache-folder.ts";
 import { pidIfRunning, processIdentity } from "./process-identity.ts";
 import { pollUntil } from "./poll-until.ts";
 
-/** As long as the longest thing under a lock may take: a first build of the image. */
+/** Long enough for the slowest operation that holds a lock, which is the first build of the image. */
 const LOCK_TIMEOUT_MS = 600_000;
 
-/** Runs what only one process of this user may do at a time; a lock of a process that is gone does not count. */
+/**
+ * Runs an action under a named lock that excludes this user's other processes. A lock whose owner has exited is
+ * removed.
+ */
 export async function withFileLock<T>(name: string, action: () => Promise<T>): Promise<T> {
   const lock = join(cacheFolder(), `${name}.lock`);
   mkdirSync(cacheFolder(), { recursive: true });
@@ -19,7 +22,7 @@ export async function withFileLock<T>(name: string, action: () => Promise<T>): P
   }
 }
 
-/** A link is made whole or not at all, so that the lock never lacks its owner. */
+/** Tries to acquire the lock. Creating a hard link is atomic, so the lock file always identifies its owner. */
 function tryAcquire(lock: string): true | undefined {
   const tempFile = `${lock}.${String(process.pid)}`;
   writeFileSync(tempFile, processIdentity(process.pid) ?? "");

@@ -3,7 +3,7 @@ import { SETTINGS } from "./kernel-settings.ts";
 import { missingPackages } from "./packages.ts";
 import { addresses, linkName, stateFolder } from "./layout.ts";
 
-/** What a throwaway cluster changes on this machine, as text for the user. */
+/** Describes, for the user, what a throwaway cluster changes on this machine. */
 export function hostChanges(): string {
   const packages = missingPackages();
   return [

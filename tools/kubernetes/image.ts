@@ -25,14 +25,14 @@ export const KVORUM_IMAGE = "localhost/kvorum:dev";
 const archive = join(imageFolder, "kvorum.tar");
 const idFile = join(imageFolder, "kvorum.id");
 
-/** From what to build, and whom to tell. */
+/** Options for building the image. */
 export interface ImageOptions {
-  /** This checkout, unless another is named: one that nobody edits meanwhile. */
+  /** The build context. Defaults to this checkout. Its files must not change during the build. */
   readonly folder?: string;
   readonly log?: (line: string) => void;
 }
 
-/** Builds the project's image by its Dockerfile and gives the archive; only what has changed is built again. */
+/** Builds the project's image from its Dockerfile, and returns the path of the archive. Unchanged layers are reused. */
 export async function buildImage(options: ImageOptions = {}): Promise<string> {
   requireRootOnLinux();
   requirePackages();
@@ -54,7 +54,10 @@ async function build({ folder = repositoryRoot, log = console.log }: ImageOption
   return archive;
 }
 
-/** Builds a checkout's Dockerfile on base images that are there, with the user's npm settings, which are written to `work`. */
+/**
+ * Builds a checkout's Dockerfile without pulling base images. The build uses the user's npm settings, which are written
+ * to `workFolder`.
+ */
 export async function buildDockerfile(
   folder: string,
   workFolder: string,
@@ -72,19 +75,20 @@ export async function buildDockerfile(
     "--pull-never",
     `--build-context=etcdctl=${etcdctl}`,
     ...npmSecrets(workFolder, npm),
-    // What `npm install` fetched for this checkout is not fetched again; an overlay keeps the user's cache as it is.
+    // Reuse the packages that `npm install` fetched for this checkout. The overlay mount leaves the user's cache
+    // unchanged.
     ...(existsSync(cache) ? [`--volume=${cache}:/var/cache/npm:O`] : []),
     ...flags,
     folder,
   );
 }
 
-/** Which image the tag means since the last build. */
+/** Returns the ID of the most recently built image. */
 export function builtImageId(): string {
   return readFileSync(idFile, "utf8").trim();
 }
 
-/** Writes the archive, unless it holds this very image. */
+/** Writes the archive, unless it already holds this image. */
 async function writeArchive(workFolder: string): Promise<void> {
   const id = await buildah("images", "--quiet", "--no-trunc", KVORUM_IMAGE);
   if (existsSync(archive) && existsSync(idFile) && readFileSync(idFile, "utf8") === id) return;

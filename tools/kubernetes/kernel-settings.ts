@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { stateFolder } from "./layout.ts";
 
-/** What kubelet changes for the whole machine, whoever else is on it. */
+/** The kernel settings that kubelet changes. They affect every process on the host. */
 export const SETTINGS = [
   "vm/overcommit_memory",
   "vm/panic_on_oom",
@@ -14,7 +14,7 @@ export const SETTINGS = [
 const file = join(stateFolder, "kernel-settings.json");
 const path = (name: string): string => join("/proc/sys", name);
 
-/** Remembers them before kubelet starts. */
+/** Saves the current values. Call it before kubelet starts. */
 export function saveKernelSettings(): void {
   const values = SETTINGS.filter((name) => existsSync(path(name))).map((name) => [
     name,
@@ -23,7 +23,7 @@ export function saveKernelSettings(): void {
   writeFileSync(file, JSON.stringify(Object.fromEntries(values)));
 }
 
-/** Sets them back, if they were remembered. */
+/** Restores the saved values, if there are any. */
 export function restoreKernelSettings(): void {
   if (!existsSync(file)) return;
   const saved = JSON.parse(readFileSync(file, "utf8")) as Readonly<Record<string, string>>;

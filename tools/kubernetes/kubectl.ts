@@ -7,15 +7,15 @@ const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 120_000;
 const OUTPUT_LIMIT_BYTES = 64 << 20;
 
-/** The kubectl of the cluster's own release. */
+/** The path of the kubectl that matches the cluster's version. */
 export const kubectlPath = kubernetesPath("kubectl");
 
-/** Runs kubectl as the cluster's administrator and gives what it printed. */
+/** Runs kubectl as the cluster's administrator and returns its standard output. */
 export async function kubectl(...args: readonly string[]): Promise<string> {
   return kubectlWithInput("", ...args);
 }
 
-/** The same with a text on its standard input, for `-f -`. */
+/** Like `kubectl`, but passes text on standard input, for `-f -`. */
 export async function kubectlWithInput(input: string, ...args: readonly string[]): Promise<string> {
   const running = run(kubectlPath, [`--kubeconfig=${kubeconfigPath}`, ...args], {
     timeout: COMMAND_TIMEOUT_MS,

@@ -1,22 +1,22 @@
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
 
-/** All that a running cluster keeps: certificates, data, logs, images, volumes. `down` removes it. */
+/** The state of a running cluster: certificates, data, logs, images and volumes. `down` removes it. */
 export const stateFolder = join(cacheFolder(), "kubernetes");
-/** Image archives and build layers: made once, kept when the cluster goes. */
+/** Image archives and build layers. They are kept when the cluster is removed. */
 export const imageFolder = join(cacheFolder(), "images");
 
-/** The administrator's kubeconfig, readable by its owner alone. */
+/** The administrator's kubeconfig. Only its owner can read it. */
 export const kubeconfigPath = join(stateFolder, "kubeconfig");
-/** One folder per claim, named as its PersistentVolume. */
+/** Contains one folder per claim, named after its PersistentVolume. */
 export const volumesFolder = join(stateFolder, "volumes");
 export const logFolder = join(stateFolder, "log");
 export const pkiFolder = join(stateFolder, "pki");
 export const containerdSocket = join(stateFolder, "containerd", "containerd.sock");
 
 /**
- * Addresses: one range for everything, so that there is one route to look at. The host reaches pods and services through
- * the node, as it would reach a machine on its network.
+ * The cluster's addresses. They all lie in one range, so the host needs only one route. The host reaches pods and
+ * Services through the node, as if the node were another machine on its network.
  */
 export const addresses = {
   range: "10.250.0.0/16",
@@ -30,7 +30,7 @@ export const addresses = {
   dnsService: "10.250.128.10",
 } as const;
 
-/** The host's end of the cable to the node. */
+/** The name of the host's end of the veth pair to the node. */
 export const linkName = "kvorum0";
 export const nodeName = "node1";
 export const apiUrl = `https://${addresses.node}:6443`;

@@ -7,14 +7,15 @@ import { pidIfRunning, processIdentity } from "./process-identity.ts";
 import { pollUntil } from "./poll-until.ts";
 
 /**
- * The node is a machine made of Linux namespaces: own processes, mounts, network, host name. Whatever runs in it, and
- * every mount, bridge, address and packet filter rule that it makes, ends with its first process, also after a crash.
+ * The node runs in a "machine": a set of Linux namespaces with their own processes, mounts, network and host name. When
+ * the machine's init process exits, even in a crash, all of its processes, mounts, bridges, addresses and packet filter
+ * rules disappear.
  */
 const COMMAND_TIMEOUT_MS = 60_000;
 const START_TIMEOUT_MS = 60_000;
 const pidFile = join(stateFolder, "machine.pid");
 
-/** What the machine has for itself of the folders in which programs leave things. */
+/** Folders in which programs leave files. The machine mounts a private tmpfs on each. */
 const PRIVATE_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers", "/var/log/pods"] as const;
 
 const SETUP = `set -e
@@ -25,13 +26,13 @@ ip link set lo up
 exec "$0" "$@"
 `;
 
-/** The process id of the machine's first process, as the host sees it; undefined if no machine runs. */
+/** Returns the host PID of the machine's init process, or undefined if no machine is running. */
 export function machinePid(): number | undefined {
   const parent = parentPid();
   return parent === undefined ? undefined : onlyChild(parent);
 }
 
-/** Makes the machine and its cable to the host. */
+/** Creates the machine and connects it to the host with a veth pair. */
 export async function startMachine(): Promise<void> {
   requireFreeAddressRange();
   for (const folder of [...PRIVATE_FOLDERS, logFolder]) mkdirSync(folder, { recursive: true });
@@ -48,7 +49,7 @@ export async function startMachine(): Promise<void> {
   connect(await pollUntil("the machine's first process runs", START_TIMEOUT_MS, readyInitPid));
 }
 
-/** Ends the machine with all that runs in it; gives whether there was one. */
+/** Kills the machine and all its processes. Returns whether a machine was running. */
 export async function stopMachine(): Promise<boolean> {
   const parent = parentPid();
   if (parent === undefined) return false;
@@ -60,14 +61,14 @@ export async function stopMachine(): Promise<boolean> {
   return true;
 }
 
-/** The command line that runs a command inside the machine. */
+/** Returns the command line that runs a command inside the machine. */
 export function inMachine(command: readonly string[]): readonly [program: string, ...args: string[]] {
   const pid = machinePid();
   if (pid === undefined) throw new Error("no cluster runs here: start one with `node tools/kubernetes/main.ts up`");
   return ["nsenter", "--target", String(pid), "--pid", "--net", "--mount", "--uts", "--ipc", "--", ...command];
 }
 
-/** Runs a short command inside the machine and gives what it printed. */
+/** Runs a short command inside the machine and returns its standard output. */
 export function runInMachine(...command: readonly string[]): string {
   const [program, ...args] = inMachine(command);
   return run(program, ...args);
@@ -104,7 +105,10 @@ function requireFreeAddressRange(): void {
     );
 }
 
-/** The first process once it has become the program that does nothing: then all is set up. */
+/**
+ * Returns the PID of the init process once it has executed the pause program, which means that the setup script has
+ * finished.
+ */
 function readyInitPid(): number | undefined {
   const pid = machinePid();
   if (pid === undefined) throw new Error(`see ${join(logFolder, "machine.log")}`);
@@ -112,7 +116,7 @@ function readyInitPid(): number | undefined {
   return command === PAUSE[0] ? pid : undefined;
 }
 
-/** The process that made the namespaces and waits for their end. */
+/** Returns the PID of the `unshare` process, which created the namespaces and waits for their init process. */
 function parentPid(): number | undefined {
   return existsSync(pidFile) ? pidIfRunning(readFileSync(pidFile, "utf8")) : undefined;
 }

@@ -5,7 +5,7 @@ import { STORES, type Store } from "./control-plane.ts";
 import { hostChanges } from "./host-changes.ts";
 import { status } from "./status.ts";
 
-/** `node tools/kubernetes/main.ts`: a Kubernetes to try things on, which goes without a trace. */
+/** `node tools/kubernetes/main.ts`: manages a throwaway Kubernetes for experiments, which can be removed completely. */
 const HELP_FOOTER = `
 Needs Linux, root and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.37, or the version in
 KVORUM_KUBERNETES. If its release is out of reach, "up" takes it from conda-forge (up to 1.34) or builds it with Go.

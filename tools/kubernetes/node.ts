@@ -35,18 +35,18 @@ export const kubeProxy: Program = {
     `--cluster-cidr=${addresses.pods}`,
     `--hostname-override=${nodeName}`,
     "--proxy-mode=iptables",
-    // The limit belongs to the whole host, which is not ours.
+    // Leave the conntrack limit unchanged, because it applies to the whole host.
     "--conntrack-max-per-core=0",
   ],
 };
 
-/** Writes what containerd, the network of the pods and kubelet are told. */
+/** Writes the configuration files of containerd, the pod network and kubelet. */
 export function configureNode(): void {
   for (const folder of ["containerd", "cni", "kubelet"]) mkdirSync(statePath(folder), { recursive: true });
   writeFileSync(statePath("containerd", "config.toml"), containerdConfig());
   writeFileSync(statePath("cni", "10-pods.conflist"), JSON.stringify(podNetwork, undefined, 2));
   writeFileSync(statePath("kubelet.yaml"), JSON.stringify(kubeletConfig(), undefined, 2));
-  // Not the host's: its servers may be on a loopback address that means something else in a pod.
+  // The host's resolv.conf may list a loopback address, which would mean something else inside a pod.
   writeFileSync(statePath("resolv.conf"), "nameserver 127.0.0.1\n");
 }
 
@@ -71,7 +71,8 @@ const podNetwork = {
   name: "pods",
   plugins: [
     {
-      // A cable per pod, not a bridge: all traffic is routed, so that services need no br_netfilter of the host.
+      // Each pod gets a veth pair and there is no bridge. All traffic is routed, so Services work without br_netfilter
+      // on the host.
       type: "ptp",
       ipMasq: true,
       ipam: { type: "host-local", ranges: [[{ subnet: addresses.pods }]], routes: [{ dst: "0.0.0.0/0" }] },
@@ -96,13 +97,13 @@ function kubeletConfig(): object {
     containerRuntimeEndpoint: `unix://${containerdSocket}`,
     clusterDNS: [addresses.dnsService],
     clusterDomain: "cluster.local",
-    // Many sandboxes have no other.
+    // Many sandboxes have only cgroup v1.
     failCgroupV1: false,
     failSwapOn: false,
     resolvConf: statePath("resolv.conf"),
     podLogsDir: join(logFolder, "pods"),
     volumePluginDir: statePath("kubelet", "plugins-of-volumes"),
-    // A full disk or little memory of a developer's machine is no reason to throw pods out.
+    // Low thresholds, so that a developer's nearly full disk or memory does not cause evictions.
     evictionHard: { "memory.available": "100Mi", "nodefs.available": "1%", "imagefs.available": "1%" },
     imageGCHighThresholdPercent: 100,
   };

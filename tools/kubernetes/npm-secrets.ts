@@ -7,10 +7,10 @@ import { promisify } from "node:util";
 const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 30_000;
 const OUTPUT_LIMIT_BYTES = 16 << 20;
-/** npm would wait five minutes for one answer, longer than a build may take. */
+/** By default npm waits five minutes for one response, which is too long for a build. */
 const RETRY_SETTINGS = ["fetch-timeout=30000", "fetch-retries=4", "fetch-retry-maxtimeout=10000"] as const;
 
-/** What an image build takes over of the user's npm. */
+/** The user's npm settings that an image build inherits. */
 export interface NpmSettings {
   readonly cache?: string | null;
   readonly registry?: string | null;
@@ -18,21 +18,21 @@ export interface NpmSettings {
   readonly cafile?: string | null;
 }
 
-/** Asks npm for its settings, all at once. */
+/** Reads all npm settings with a single call to npm. */
 export async function npmSettings(): Promise<NpmSettings> {
   const options = { timeout: COMMAND_TIMEOUT_MS, maxBuffer: OUTPUT_LIMIT_BYTES };
   return JSON.parse((await run("npm", ["config", "list", "--json"], options)).stdout) as NpmSettings;
 }
 
 /**
- * The user's own registry, credentials and authorities for npm inside an image build, written to a folder, as arguments
- * of the build. They are its secrets: no layer keeps them.
+ * Writes the user's npm registry, credentials and CA certificates to a folder, and returns the build arguments that
+ * mount them. They are mounted as build secrets, so no layer contains them.
  */
 export function npmSecrets(folder: string, { userconfig, registry, cafile }: NpmSettings): readonly string[] {
   const settings = [readIfExists(userconfig), `registry=${registry ?? ""}`, ...RETRY_SETTINGS];
   const caCertificates = [cafile, process.env["NODE_EXTRA_CA_CERTS"]].map(readIfExists).filter((text) => text !== "");
   if (caCertificates.length === 0) return [writeSecret(folder, "npmrc", settings)];
-  // npm trusts either these or Node's own: so all of them.
+  // `cafile` replaces Node's built-in CAs, so the file must contain those too.
   return [
     writeSecret(folder, "npmrc", [...settings, "cafile=/run/secrets/ca"]),
     writeSecret(folder, "ca", [...rootCertificates, ...caCertificates]),

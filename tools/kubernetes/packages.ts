@@ -2,10 +2,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
-/** The first process of each pod and of the machine: a static program that only reaps its children. */
+/** The init process of each pod and of the machine: a static program that only reaps its children. */
 export const PAUSE = ["/usr/bin/catatonit", "-P"] as const;
 
-/** Debian's packages, each with a file that tells that it is there. */
+/** The required Debian packages, each with a file whose presence shows that it is installed. */
 const PACKAGES = {
   containerd: "containerd",
   runc: "runc",
@@ -21,7 +21,10 @@ const PACKAGES = {
 
 type Package = keyof typeof PACKAGES;
 
-/** Installs what is missing if we are root on Debian, else says which command to type. */
+/**
+ * Installs the missing packages when running as root on Debian. Otherwise throws an error that explains how to install
+ * them.
+ */
 export function requirePackages(only?: readonly Package[]): void {
   const missing = missingPackages().filter((name) => only?.includes(name as Package) ?? true);
   if (missing.length === 0) return;
@@ -30,14 +33,14 @@ export function requirePackages(only?: readonly Package[]): void {
   if (!isInstalled("apt-get"))
     throw new Error(`there is no apt-get here: install what these Debian packages hold: ${missing.join(" ")}`);
   console.log(`installing Debian packages: ${missing.join(" ")}`);
-  // A machine may never have fetched the lists, or long ago: then the first attempt fails.
+  // The first attempt fails if the package lists are missing or out of date.
   if (!apt(command)) {
     apt("apt-get update");
     if (!apt(command)) throw new Error(`that failed; see what this says: ${command}`);
   }
 }
 
-/** The Debian packages that a throwaway cluster needs and this machine lacks. */
+/** Returns the Debian packages that a throwaway cluster needs and this machine lacks. */
 export function missingPackages(): readonly string[] {
   return Object.entries(PACKAGES)
     .filter(([, file]) => !isInstalled(file))
@@ -45,7 +48,7 @@ export function missingPackages(): readonly string[] {
 }
 
 function isInstalled(file: string): boolean {
-  // Not in every user's PATH, but root's tools are there.
+  // The sbin folders hold administration tools, and are not on every user's PATH.
   const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"];
   return file.startsWith("/") ? existsSync(file) : folders.some((folder) => existsSync(join(folder, file)));
 }

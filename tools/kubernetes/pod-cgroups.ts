@@ -1,17 +1,19 @@
 import { existsSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 
-/** Where cgroups are, of version 2 or one folder per controller. */
+/** The cgroup mount point. It is either the cgroup v2 hierarchy or, with v1, holds one folder per controller. */
 const ROOT = "/sys/fs/cgroup";
-/** The group that kubelet makes for its pods: the only name of ours that another kubelet would use too. */
+/**
+ * The cgroup that kubelet creates for its pods. It is the only name that this cluster would share with another kubelet.
+ */
 const NAME = "kubepods";
 
-/** Whether there are processes in them: then another kubelet runs pods on this machine. */
+/** Checks whether the pod cgroups contain processes, which means that another kubelet is running pods on this host. */
 export function podCgroupsAreBusy(): boolean {
   return podCgroups().some((folder) => isBusy(folder));
 }
 
-/** Removes the groups, which are empty once all processes of the machine have ended. */
+/** Removes the pod cgroups. They are empty once all of the machine's processes have exited. */
 export function removePodCgroups(): void {
   for (const folder of podCgroups()) remove(folder);
 }

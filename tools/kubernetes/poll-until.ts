@@ -1,6 +1,9 @@
 const INTERVAL_MS = 100;
 
-/** Asks again and again until there is an answer; says what it waited for, and the last error, when the time is over. */
+/**
+ * Calls `check` repeatedly until it returns a value other than undefined. On timeout, throws an error that includes the
+ * description and has the last error as its cause.
+ */
 export async function pollUntil<T>(
   description: string,
   timeoutMs: number,

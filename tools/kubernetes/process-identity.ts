@@ -1,18 +1,21 @@
 import { readFileSync } from "node:fs";
 
-/** One process for good: its id, which another may get later, and when it started. */
+/**
+ * Returns a string that uniquely identifies a process, or undefined if it is not running. The string includes the start
+ * time, because PIDs are reused.
+ */
 export function processIdentity(pid: number): string | undefined {
   const start = startTime(pid);
   return start === undefined ? undefined : `${String(pid)} ${start}`;
 }
 
-/** The id of the process with this mark, if it still runs. */
+/** Returns the PID of the process with this identity, if it is still running. */
 export function pidIfRunning(identity: string): number | undefined {
   const pid = Number(identity.split(" ")[0]);
   return processIdentity(pid) === identity ? pid : undefined;
 }
 
-/** In the kernel's ticks; undefined if the process is gone or only waits to be buried. */
+/** Returns the start time in kernel clock ticks, or undefined if the process has exited or is a zombie. */
 function startTime(pid: number): string | undefined {
   try {
     const stat = readFileSync(`/proc/${String(pid)}/stat`, "utf8");

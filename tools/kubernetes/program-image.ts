@@ -4,13 +4,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, s
 import { basename, dirname, join } from "node:path";
 import { imageFolder } from "./layout.ts";
 
-/** The images that hold one static program each, by the program's name. */
+/** Images that each contain one static program, and are named after it. */
 export const PAUSE_IMAGE = "localhost/pause:1";
 export const COREDNS_IMAGE = "localhost/coredns:1";
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 
-/** An archive, as `docker save` writes it, of an image that holds nothing but one static program; made once. */
+/**
+ * Builds an image that contains only one static program, and returns the path of its archive in `docker save` format.
+ * An existing archive is reused if it is newer than the program.
+ */
 export function programImage(binary: string, image: string, args: readonly string[] = []): string {
   const program = basename(binary);
   const archive = join(imageFolder, `${program}.tar`);
@@ -43,7 +46,7 @@ export function programImage(binary: string, image: string, args: readonly strin
   return archive;
 }
 
-/** An archive of these files under their own names, owned by root. */
+/** Writes a tar archive of the files, without their folders and with root as their owner. */
 function tar(folder: string, archive: string, files: readonly string[]): void {
   const members = files.flatMap((file) => ["-C", dirname(file), basename(file)]);
   execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "-cf", join(folder, archive), ...members]);

@@ -4,7 +4,7 @@ import { logFolder, stateFolder } from "./layout.ts";
 import { runInMachine } from "./machine.ts";
 import { pollUntil } from "./poll-until.ts";
 
-/** A program of the cluster: what `start` and `stop` need to know. */
+/** A program of the cluster, with its name and command line. */
 export interface Program {
   readonly name: string;
   readonly command: readonly string[];
@@ -12,7 +12,10 @@ export interface Program {
 
 const STOP_TIMEOUT_MS = 60_000;
 const pidFolder = join(stateFolder, "pid");
-/** A session of its own and all output to a log: it outlives whoever starts it. */
+/**
+ * Runs a program in its own session with all output redirected to a log, so that it outlives the process that starts
+ * it.
+ */
 const START_SCRIPT = 'log=$1; pid=$2; shift 2; setsid "$@" >>"$log" 2>&1 </dev/null & echo $! >"$pid"';
 
 /** Starts a program inside the machine. */
@@ -21,20 +24,23 @@ export function startProgram({ name, command }: Program): void {
   runInMachine("sh", "-c", START_SCRIPT, "sh", logFile(name), join(pidFolder, name), ...command);
 }
 
-/** Whether the program runs. Its process id counts inside the machine only, and the machine never gave it to another yet. */
+/**
+ * Checks whether the program is running. Its PID is valid only inside the machine, and is assumed not to have been
+ * reused there.
+ */
 export function isRunning(name: string): boolean {
   const pid = readPid(name);
   return pid !== undefined && signal(pid, "0");
 }
 
-/** Ends a program: gently, or as `kill -9` does. */
+/** Stops a program with SIGTERM or SIGKILL, and waits until it has exited. */
 export async function stopProgram(name: string, signalName: "TERM" | "KILL" = "TERM"): Promise<void> {
   const pid = readPid(name);
   if (pid === undefined || !signal(pid, signalName)) return;
   await pollUntil(`${name} ends`, STOP_TIMEOUT_MS, () => (signal(pid, "0") ? undefined : true));
 }
 
-/** Where a program writes its log. */
+/** Returns the path of a program's log. */
 export function logFile(name: string): string {
   return join(logFolder, `${name}.log`);
 }

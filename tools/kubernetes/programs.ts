@@ -4,17 +4,17 @@ import { containerd, kubelet, kubeProxy } from "./node.ts";
 import { startProgram, stopProgram, type Program } from "./program.ts";
 import { provisioner } from "./provisioner-program.ts";
 
-/** All programs of a cluster. */
+/** Returns all programs of a cluster. */
 export function programs(store: Store): readonly Program[] {
   return [storeProgram(store), containerd, apiServer, controllerManager, scheduler, kubelet, kubeProxy, provisioner];
 }
 
-/** Ends one of them, for tests of what happens then: `TERM` lets it finish, `KILL` does not. */
+/** Stops one of the cluster's programs, for failure tests. `TERM` allows a graceful shutdown, and `KILL` does not. */
 export async function stopClusterProgram(name: string, signal: "TERM" | "KILL" = "TERM"): Promise<void> {
   await stopProgram(findProgram(name).name, signal);
 }
 
-/** Starts one that was stopped. */
+/** Restarts a program that was stopped. */
 export function startClusterProgram(name: string): void {
   startProgram(findProgram(name));
 }

@@ -1,7 +1,7 @@
 import { extname, join } from "node:path";
 import type { Program } from "./program.ts";
 
-/** The line in its log that says that claims are watched. */
+/** The line that the provisioner logs once it is watching claims. */
 export const PROVISIONER_READY = "watching claims and volumes";
 
 /** The provisioner as a program of the cluster. */

@@ -14,7 +14,10 @@ import { kubeconfigPath, volumesFolder } from "./layout.ts";
 import { PROVISIONER_READY } from "./provisioner-program.ts";
 import { shouldReclaim, volumeFor, pendingExpansionSize, pendingVolumeName } from "./provisioning.ts";
 
-/** The provisioner of the storage classes `standard` and `expandable`: a folder per claim, which goes with the claim. */
+/**
+ * The provisioner of the storage classes `standard` and `expandable`. It creates a folder for each claim, and removes
+ * it when the claim is deleted.
+ */
 const RECONNECT_MS = 500;
 
 const config = new KubeConfig();
@@ -61,7 +64,7 @@ async function reclaim(volume: V1PersistentVolume): Promise<void> {
   await callWithRetry("removed", name, () => api.deletePersistentVolume({ name }));
 }
 
-/** An event may come twice: what is there already, or gone already, is as wanted. */
+/** Retries an API call until it succeeds. An event may be delivered twice, so 404 and 409 count as success. */
 async function callWithRetry(verb: string, name: string, call: () => Promise<unknown>): Promise<void> {
   for (;;) {
     try {

@@ -7,7 +7,9 @@ const CLAIM_PROVISIONER = "volume.kubernetes.io/storage-provisioner";
 const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 
-/** The name of the volume for a claim that waits for us; undefined if it does not. */
+/**
+ * Returns the name of the volume to create for a claim, or undefined if the claim is not waiting for this provisioner.
+ */
 export function pendingVolumeName({ metadata, spec }: V1PersistentVolumeClaim): string | undefined {
   const annotations = metadata?.annotations ?? {};
   const isForThisProvisioner =
@@ -17,8 +19,8 @@ export function pendingVolumeName({ metadata, spec }: V1PersistentVolumeClaim): 
 }
 
 /**
- * A volume over a folder of the node. Of type `local`, not `hostPath`: kubelet then gives the folder to the pod's fsGroup,
- * as it does with a disk of a cloud.
+ * Returns a volume that is backed by a folder on the node. Its type is `local` and not `hostPath`, so that kubelet
+ * applies the pod's fsGroup to the folder, as it does to a cloud disk.
  */
 export function volumeFor(claim: V1PersistentVolumeClaim, name: string, folder: string): V1PersistentVolume {
   return {
@@ -50,14 +52,17 @@ export function volumeFor(claim: V1PersistentVolumeClaim, name: string, folder: 
   };
 }
 
-/** The new size of a bound claim of ours whose request differs from its capacity; otherwise undefined. */
+/** Returns the requested size of a bound claim of this provisioner, if it differs from the claim's capacity. */
 export function pendingExpansionSize({ metadata, spec, status }: V1PersistentVolumeClaim): string | undefined {
   const size = spec?.resources?.requests?.["storage"];
   const isProvisionedHere = metadata?.annotations?.[CLAIM_PROVISIONER] === PROVISIONER && status?.phase === "Bound";
   return isProvisionedHere && size !== status.capacity?.["storage"] ? size : undefined;
 }
 
-/** Whether a volume's claim is gone and its data has to go too: reclaim policy Delete, which a user may change to Retain. */
+/**
+ * Checks whether a volume's claim has been deleted and its data must be deleted too. That requires the reclaim policy
+ * Delete, which a user may change to Retain.
+ */
 export function shouldReclaim({ metadata, spec, status }: V1PersistentVolume): boolean {
   return (
     metadata?.annotations?.[PROVISIONED_BY] === PROVISIONER &&

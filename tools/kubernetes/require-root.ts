@@ -1,4 +1,4 @@
-/** Says what a throwaway cluster needs where it is not given. */
+/** Throws unless this process runs as root on Linux, which a throwaway cluster requires. */
 export function requireRootOnLinux(): void {
   if (process.platform !== "linux")
     throw new Error(

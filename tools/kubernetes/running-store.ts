@@ -6,14 +6,14 @@ import { stateFolder } from "./layout.ts";
 
 const file = join(stateFolder, "store");
 
-/** The store of the cluster that runs here, if one does. */
+/** Returns the store of the running cluster, or undefined if no cluster is running. */
 export function runningStore(): Store | undefined {
   if (machinePid() === undefined || !existsSync(file)) return undefined;
   const name = readFileSync(file, "utf8");
   return STORES.find((store) => store === name);
 }
 
-/** Remembers it for those who come later. */
+/** Records the cluster's store in a file, for later commands. */
 export function recordStore(store: Store): void {
   writeFileSync(file, store);
 }

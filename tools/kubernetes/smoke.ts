@@ -5,7 +5,10 @@ import { linkExists } from "./down.ts";
 import { linkName, stateFolder } from "./layout.ts";
 import { runningStore } from "./running-store.ts";
 
-/** `node tools/kubernetes/smoke.ts`: the throwaway cluster runs one pod of our image as the operator's pods run. */
+/**
+ * `node tools/kubernetes/smoke.ts`: checks that the throwaway cluster can run a pod of Kvorum's image under the same
+ * restrictions as the operator's pods.
+ */
 const NAMESPACE = "smoke";
 const USER = 65532;
 const POD_TIMEOUT_MS = 240_000;
@@ -45,7 +48,7 @@ for (const [description, action] of STEPS) {
     passed++;
     console.log(`ok   ${description} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
   } catch (error) {
-    // Each needs the one before: what cannot be tried has failed too.
+    // Each step depends on the previous one, so the remaining steps count as failed.
     console.error(`FAIL ${description}:`, error);
     break;
   }
@@ -56,7 +59,7 @@ process.exitCode = passed === STEPS.length ? 0 : 1;
 async function runPod(): Promise<void> {
   await kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found", "--timeout=120s");
   for (const object of objects())
-    // A fresh namespace has its service account a moment later, and admits no pod before.
+    // A new namespace admits no pod until its service account has been created, which takes a moment.
     await pollUntil("the object is admitted", WAIT_TIMEOUT_MS, () =>
       kubectlWithInput(JSON.stringify({ apiVersion: "v1", ...object }), "apply", "-f", "-"),
     );
@@ -120,7 +123,7 @@ async function removeClaim(): Promise<void> {
   const folder = await volumeFolder();
   await kubectl("delete", "namespace", NAMESPACE, "--timeout=120s");
   await pollUntil(`${folder} is gone`, WAIT_TIMEOUT_MS, () => (existsSync(folder) ? undefined : true));
-  // The folder goes first, then the object that stands for it.
+  // The provisioner removes the folder first and the PersistentVolume afterwards.
   await pollUntil("its volume is gone", WAIT_TIMEOUT_MS, async () => {
     const volumes = await kubectl("get", "persistentvolumes", "--output=name");
     if (volumes.includes(folder.slice(volumesFolder.length + 1))) throw new Error(`volumes are left: ${volumes}`);

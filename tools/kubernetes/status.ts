@@ -3,7 +3,7 @@ import { kubectl } from "./kubectl.ts";
 import { isRunning, logFile } from "./program.ts";
 import { programs } from "./programs.ts";
 
-/** What runs, in words: the programs, the node, its pods. */
+/** Returns a status report on the cluster's programs, its node and its pods, as lines of text. */
 export async function status(): Promise<readonly string[]> {
   const store = runningStore();
   if (store === undefined) return ["no cluster runs here"];

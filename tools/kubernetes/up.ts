@@ -26,7 +26,9 @@ import { pollUntil } from "./poll-until.ts";
 
 /** How to start a cluster. */
 export interface UpOptions {
-  /** etcd 3.6 for a new cluster unless said otherwise; any for one that runs. */
+  /**
+   * The API server's store. If unset, a new cluster uses etcd 3.6, and a running cluster is accepted with either store.
+   */
   readonly store?: Store;
   readonly log?: (line: string) => void;
 }
@@ -36,8 +38,8 @@ const READY_TIMEOUT_MS = 300_000;
 const HEALTH_CHECK_TIMEOUT_MS = 30_000;
 
 /**
- * Brings the cluster up: node Ready, DNS answers, claims are served. One that runs stays as it is; what is left of one that
- * broke is removed first.
+ * Starts the cluster, and waits until the node, DNS and the volume provisioner are ready. A healthy running cluster is
+ * left unchanged. The remains of a broken one are removed first.
  */
 export async function up(options: UpOptions = {}): Promise<void> {
   requireRootOnLinux();
@@ -121,21 +123,24 @@ async function waitForProvisioner(logStep: (message: string) => void): Promise<v
   await pollUntil("the provisioner watches", READY_TIMEOUT_MS, () =>
     readFileSync(logFile(provisioner.name), "utf8").includes(PROVISIONER_READY) ? true : undefined,
   );
-  // Without it no pod of the namespace is admitted.
+  // The namespace admits no pod until its default service account exists.
   await pollUntil("the default service account is there", READY_TIMEOUT_MS, () =>
     kubectl("get", "serviceaccount", "default", "--namespace=default", "--output=name"),
   );
   logStep("the volume provisioner is ready");
 }
 
-/** Whether a cluster that runs is in order: somebody may use it, and the machine may just be busy. */
+/**
+ * Checks whether a running cluster is healthy. It allows some time, because the cluster may be in use and the host may
+ * only be busy.
+ */
 async function isHealthy(): Promise<boolean> {
   return pollUntil("the node is Ready", HEALTH_CHECK_TIMEOUT_MS, async () => (await isReady()) || undefined).catch(
     () => false,
   );
 }
 
-/** Whether the node is Ready and takes pods. */
+/** Checks whether the node is Ready and has no taints. */
 async function isReady(): Promise<boolean> {
   const path = '{.spec.taints[*].key} {.status.conditions[?(@.type=="Ready")].status}';
   return kubectl("get", "node", nodeName, `--output=jsonpath=${path}`, "--request-timeout=5s").then(

@@ -2,7 +2,10 @@ import { ETCD } from "../etcd-binaries.ts";
 import { sbom, type Spdx } from "../sbom.ts";
 import type { Runtime } from "./release-image.ts";
 
-/** The SBOM of one image in SPDX: the packages of the lock file, etcdctl, and the Node.js and glibc that the image says it has. */
+/**
+ * Returns the SBOM of one image in SPDX format. It lists the lock file's packages, etcdctl, and the Node.js and glibc
+ * versions that the image reported.
+ */
 export function imageSbom({ architecture, node, glibc }: Runtime): string {
   const npm = sbom();
   const added = [

@@ -4,17 +4,20 @@ import { must } from "../../server/base/assert.ts";
 const BASE_LINE = /^ARG BASE=(.+)$/m;
 const DIGEST = /@sha256:[0-9a-f]{64}$/;
 
-/** The base image that a Dockerfile names. */
+/** Returns the base image that a Dockerfile names. */
 export function parseBaseImage(dockerfile: string): string {
   return must(BASE_LINE.exec(dockerfile)?.[1], "the Dockerfile names its base");
 }
 
-/** Whether the name will always mean the same image. */
+/** Checks whether an image reference includes a digest, so that it always refers to the same image. */
 export function isPinned(image: string): boolean {
   return DIGEST.test(image);
 }
 
-/** The Dockerfile with the digest that its base's tag has now. `manifestOf` gives the bytes that the registry has for a tag. */
+/**
+ * Returns the Dockerfile with its base image pinned to the tag's current digest. `fetchManifest` returns the registry's
+ * raw manifest for a tag.
+ */
 export function pinBaseImage(dockerfile: string, fetchManifest: (image: string) => Buffer): string {
   const image = parseBaseImage(dockerfile).replace(DIGEST, "");
   const digest = createHash("sha256").update(fetchManifest(image)).digest("hex");

@@ -26,7 +26,7 @@ export function packClient(tempFolder: string, folder: string): void {
   execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", folder], { cwd: client });
 }
 
-/** All CustomResourceDefinitions as one YAML stream. */
+/** Returns all CustomResourceDefinitions as one YAML stream. */
 export function allCrds(): string {
   const folder = join(repositoryRoot, "crds");
   return readdirSync(folder)
@@ -35,7 +35,7 @@ export function allCrds(): string {
     .join("---\n");
 }
 
-/** What `sha256sum --check` reads, for every file of a folder. */
+/** Returns the checksums of all files in a folder, in the format that `sha256sum --check` reads. */
 export function checksums(folder: string): string {
   return readdirSync(folder)
     .toSorted()

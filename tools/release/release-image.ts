@@ -10,10 +10,16 @@ import { requirePackages } from "../kubernetes/packages.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import type { Release } from "./release.ts";
 
-/** In place of a base image's name: one that is made here of Debian's packages and npm's Node. */
+/**
+ * A special value for the base image, which selects one that is built locally from Debian packages and the Node binary
+ * from npm.
+ */
 export const LOCAL_BASE = "local";
 const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satisfies Record<Architecture, string>;
-/** Runs in an image: loads its native modules, and tells what it runs on. */
+/**
+ * A script that runs in an image. It loads the native modules, and reports the architecture and the Node and glibc
+ * versions.
+ */
 const PROBE = `require("leveldown"); require("@node-rs/crc32");
 JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime })`;
 
@@ -24,14 +30,14 @@ export interface Runtime {
   readonly glibc: string;
 }
 
-/** What the image is built on, a scratch folder, and the file to write. */
+/** The base image, a scratch folder, and the path of the archive to write. */
 export interface ImageBuildOptions {
   readonly base: string;
   readonly workFolder: string;
   readonly archive: string;
 }
 
-/** Says what this machine lacks, before anything is built. */
+/** Throws if this machine cannot build the image. Call it before building anything. */
 export function requireImageBuilder({ architectures }: Release, base: string): void {
   if (process.platform !== "linux" || process.getuid?.() !== 0 || hostArchitecture === undefined)
     throw new Error("building the image needs root on Linux, amd64 or arm64");
@@ -45,7 +51,7 @@ export function requireImageBuilder({ architectures }: Release, base: string): v
   requirePackages(base === LOCAL_BASE ? ["buildah", "mmdebstrap"] : ["buildah"]);
 }
 
-/** Builds the image for each architecture, runs its programs, and writes one OCI archive with an index of all. */
+/** Builds and test-runs the image for each architecture, and writes one OCI archive with an index of all images. */
 export async function releaseImage(
   release: Release,
   { base, workFolder, archive }: ImageBuildOptions,
@@ -91,7 +97,10 @@ export async function releaseImage(
   }
 }
 
-/** Each architecture's base gets a name of its own: in buildah's storage a name means whichever was pulled last. */
+/**
+ * Pulls or builds the base image for an architecture, and returns its name. Each architecture gets its own name,
+ * because in buildah's storage a name refers to the image that was pulled last.
+ */
 async function prepareBaseImage(architecture: Architecture, base: string): Promise<string> {
   if (base === LOCAL_BASE)
     return architecture === hostArchitecture ? baseImage(console.log) : crossBaseImage(architecture);

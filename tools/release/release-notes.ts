@@ -1,6 +1,9 @@
 import type { Release } from "./release.ts";
 
-/** How to install a release, and its section of the changelog. One that is tagged must not be called unreleased there. */
+/**
+ * Returns the release notes: the installation command and the version's section of the changelog. Throws if the release
+ * is tagged and the changelog still calls it unreleased.
+ */
 export function releaseNotes(
   release: Release,
   changelog: string,
@@ -15,7 +18,8 @@ export function releaseNotes(
   const changes = lines
     .join("\n")
     .trim()
-    // The page of a release is not beside the files, and it breaks a line wherever its source does.
+    // Relative links do not work on GitHub's release page, and the page preserves line breaks. Make the links absolute
+    // and join wrapped lines.
     .replaceAll(/\]\((?![a-z]+:|#)/g, `](${home}/blob/v${version}/`)
     .replaceAll(/(?<=\S)\n {2}(?!- )(?=\S)/g, " ");
   return `## Install

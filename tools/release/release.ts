@@ -1,6 +1,6 @@
 import { ARCHITECTURES, type Architecture } from "../architecture.ts";
 
-/** What is released, and where it will be found. */
+/** The version to release and the locations where it will be published. */
 export interface Release {
   readonly version: string;
   /** OWNER/NAME on GitHub. */
@@ -10,7 +10,7 @@ export interface Release {
   readonly architectures: readonly Architecture[];
 }
 
-/** What the command line says. */
+/** The command-line options that describe a release. */
 export interface ReleaseRequest {
   readonly repository?: string;
   readonly image?: string;
@@ -18,7 +18,10 @@ export interface ReleaseRequest {
   readonly architectures?: string;
 }
 
-/** Judges a request before anything is built; `versions` has the version that each place in the checkout states. */
+/**
+ * Validates a request before anything is built, and returns the release. `versions` maps each location in the checkout
+ * to the version that it declares.
+ */
 export function validateRelease(request: ReleaseRequest, versions: Readonly<Record<string, string>>): Release {
   const { repository = "", image = "", tag } = request;
   if (!/^[\w-]+\/[\w.-]+$/.test(repository)) throw new Error("name the repository on GitHub: --repository OWNER/NAME");
