@@ -14,7 +14,7 @@ export function headerOf(node: Node, revision = node.machine.mvcc.currentRevisio
   };
 }
 
-/** Completes a response's header. If the response is a `WireAnswer`, also encodes it, in time slices if it is large. */
+/** Completes a response's header. If the response is a `WireResponse`, also encodes it, in time slices if it is large. */
 export function finalizeResponse<T extends { header?: ResponseHeader | undefined }>(
   node: Node,
   response: T,

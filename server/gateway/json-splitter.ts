@@ -4,8 +4,9 @@ import { Code, RpcError } from "../rpc/status.ts";
 const SPACES: ReadonlySet<string> = new Set(" \t\r\n");
 const QUOTE_OR_ESCAPE = /["\\]/g;
 /**
- * Opening brackets and commas in one value. The parser makes an object for each before the parts of the message can be counted
- * (`proto/message-scan`): three million take 600 MiB. 50,000 operations of a transaction have half as many.
+ * The most opening brackets and commas in one value. The parser creates an object for each before the message's own
+ * object limit can be checked (`proto/message-scan`), and three million of them use 600 MiB. A transaction with 50,000
+ * operations needs half of this limit.
  */
 const MAX_DELIMITERS = 500_000;
 

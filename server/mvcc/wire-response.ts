@@ -22,7 +22,10 @@ export abstract class WireResponse {
   abstract measure(): Slices<number>;
   abstract writeTo(writer: WireWriter): Slices<void>;
 
-  /** The message on the wire. It belongs to the caller, who may give it back (`base/buffer-pool`). A large answer cannot be read afterwards. */
+  /**
+   * Returns the encoded message. The caller owns the buffer and may return it to the pool with `giveBack`. A large
+   * response cannot be read afterwards.
+   */
   takeEncoded(): Uint8Array {
     const encoded = this.#encoded ?? this.encodeAtOnce();
     this.#encoded = undefined;

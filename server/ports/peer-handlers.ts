@@ -4,15 +4,16 @@ import type { LogComparison } from "./log-comparison.ts";
 import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMember } from "./network.ts";
 
 /**
- * How a peer's data are others than this member's:
- * "origin": their logs began after different data;
- * "peer-lost-disk": the peer has lost the disk that this member knew it with;
- * "self-lost-disk": this member has lost the one that the peer knew;
- * "superseded": so it has, and the peer's cluster works without it;
- * "rejoin-pending": this member has joined again with an empty disk, and the peer is to hear that first;
- * "diverged": their logs have different entries under one index, which raft cannot mend;
- * "duplicate-peer": a second process calls as the peer, beside the one at its URLs;
- * "duplicate-self": this process is such a second one.
+ * The reason why a peer's data is incompatible with this member's:
+ *
+ * - "origin": the two logs began with different data.
+ * - "peer-lost-disk": the peer has lost the disk that this member knew it with.
+ * - "self-lost-disk": this member has lost the disk that the peer knew it with.
+ * - "superseded": like "self-lost-disk", and the peer's cluster works without this member.
+ * - "rejoin-pending": this member has rejoined with an empty disk, and the peer has yet to record its new log ID.
+ * - "diverged": the logs have different entries at one index, which Raft cannot repair.
+ * - "duplicate-peer": a second process uses the peer's ID, besides the one at the peer's URLs.
+ * - "duplicate-self": this process is such a second process.
  */
 export type DataMismatch =
   | "origin"

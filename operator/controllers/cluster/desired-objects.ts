@@ -38,7 +38,7 @@ export interface DesiredInputs {
 }
 
 /**
- * Computes every object that a cluster should have now. It gathers the inputs of `wantedObjects` from the caches, and
+ * Computes every object that a cluster should have now. It gathers the inputs of `buildClusterObjects` from the caches, and
  * adds the pods' serving labels and the claims' annotations. The StatefulSet keeps its current replica count, which the
  * plan decides, and its immutable fields.
  */

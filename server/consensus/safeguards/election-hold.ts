@@ -19,7 +19,7 @@ const ELECTION_MESSAGES: ReadonlySet<MessageType> = new Set([
 ]);
 
 export interface ElectionHoldOptions {
-  /** What the last process was told, if it left a mark (`data-dir/safeguards/removal-marker`). */
+  /** The removal report that the previous process received, if it left a marker file (`RemovalMarker`). */
   readonly pastRemoval: PastRemoval | undefined;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -22,10 +22,13 @@ export interface RemovalMarkerOptions {
 }
 
 /**
- * What a member leaves in its data dir when others say that its cluster has gone on without it, from the moment when it has to ask itself
- * whether that is so. Its own log does not say it: after a blackout the members that have heard it might start first, be a majority of what
- * they remember, and go on with a second history under the same cluster id. What a start does that finds the mark is in
- * `consensus/safeguards/election-hold`. Who was wrong is remembered too (`consensus/safeguards/removal-reports`).
+ * Persists peers' reports that the cluster has continued without this member, from the moment that the member has to
+ * consider them.
+ *
+ * The member's own log does not contain its removal. After a power outage, such members could start first, form a
+ * majority of the membership that they remember, and create a diverged history under the same cluster ID. A member that
+ * starts with the marker is restricted by `ElectionHold`. Peers whose reports were wrong are stored too
+ * (`RemovalReports`).
  */
 export class RemovalMarker {
   readonly #options: RemovalMarkerOptions;

@@ -119,7 +119,7 @@ export class LeveldownScan implements StoreScan {
     this.#position = from ? byteString(from) : this.history.span.from;
   }
 
-  /** Discards the scan's view. Further reads fail with a `ScanCutError`. */
+  /** Discards the scan's view. Further reads fail with a `ScanAbortedError`. */
   abort(): void {
     this.#isAborted = true;
     this.history.clear();

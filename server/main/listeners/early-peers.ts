@@ -4,7 +4,10 @@ import { nodeClock } from "../../host/node-clock.ts";
 import { pause } from "../../ports/pause.ts";
 import type { PeerServer } from "./peer-server.ts";
 
-/** Longer than peers wait between two attempts (`transport/dial-backoff`): at a closed port, and through proxies or names that were gone. */
+/**
+ * How long to wait for peers to dial. Both values exceed the peers' delay between two attempts (`transport/dial-backoff`).
+ * The short one covers a closed port on loopback. The long one also covers proxies and host names that did not resolve.
+ */
 const LOOPBACK_LISTEN_MS = 300;
 const LISTEN_MS = 1200;
 

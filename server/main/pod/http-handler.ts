@@ -12,7 +12,7 @@ const MAX_READ_BYTES = 1024 * 1024;
 export interface SimpleRequest {
   readonly method: string;
   readonly path: string;
-  /** Undefined if it was longer than `MAX_SMALL_BYTES`. */
+  /** Undefined if it was longer than `MAX_BODY_BYTES`. */
   readonly body: string | undefined;
 }
 

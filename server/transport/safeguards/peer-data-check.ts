@@ -84,8 +84,9 @@ export class PeerDataCheck {
   }
 
   /**
-   * Why the sender of these headers and this member must not hear each other; undefined: they may. Whoever joins a running cluster
-   * names no origin: it has seen to it that nobody needs what an earlier disk held (`data-dir/bootstrap/bootstrap`).
+   * Returns the mismatch that keeps this member from exchanging messages with the sender of these headers, or undefined
+   * if there is none. A member that joins a running cluster sends no origin. It has already checked that the cluster
+   * does not need the data of an earlier disk (`data-dir/bootstrap`).
    */
   findMismatch(headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, dataOrigin, logId, logs } = this.#options;
