@@ -39,7 +39,7 @@ if (!process.argv.includes("--no-packages")) {
 await bundle(stagingFolder);
 if (!isForImage) await bundleTools(stagingFolder);
 await compileAhead(join(stagingFolder, SERVER_FOLDER)).catch((error: unknown) => {
-  console.warn(`going on without bytecode, so members will start more slowly: ${(error as Error).message}`);
+  console.warn(`continuing without bytecode, so members will start more slowly: ${(error as Error).message}`);
 });
 writeLaunchers(stagingFolder, isForImage ? directLauncher : launcher);
 rmSync(dist, { recursive: true, force: true });

@@ -103,10 +103,10 @@ if [ -z "$node" ]; then
 fi
 UV_THREADPOOL_SIZE=\${UV_THREADPOOL_SIZE:-${THREAD_POOL_SIZE}}
 MALLOC_ARENA_MAX=\${MALLOC_ARENA_MAX:-${MALLOC_ARENAS}}
-# What the build has not compiled, the first start leaves for the next ones, if it may write there.
+# If this folder is writable, the first start caches the code that the build has not precompiled.
 NODE_COMPILE_CACHE=\${NODE_COMPILE_CACHE:-$dist/compiled}
 export UV_THREADPOOL_SIZE MALLOC_ARENA_MAX NODE_COMPILE_CACHE
-# Node forgets that a signal was ignored; under nohup SIGHUP is, the lowest bit of the mask.
+# nohup ignores SIGHUP, but Node resets ignored signals. SIGHUP is the lowest bit of the SigIgn mask.
 KVORUM_SIGHUP=default
 if [ -r /proc/self/status ]; then
   while read -r name mask; do

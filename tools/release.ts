@@ -25,7 +25,7 @@ const program = new Command("npm run release --")
   .description("Makes the files of a release in a folder. Publishes nothing.")
   .requiredOption("--repository <owner/name>", "the repository on GitHub that will have the release")
   .requiredOption("--image <registry/name>", "where the image will be pushed; the chart's default")
-  .option("--tag <tag>", "insist on this version, a finished changelog, a pinned base and no uncommitted changes")
+  .option("--tag <tag>", "require this version, a finished changelog, a pinned base and no uncommitted changes")
   .option("--architectures <list>", "amd64, arm64 or both (the default), with a comma")
   .option(
     "--base <image>",
@@ -79,5 +79,5 @@ async function makeRelease({ base, out, ...request }: Options): Promise<void> {
 
 function requireAllCommitted(): void {
   const changes = execFileSync("git", ["status", "--porcelain"], { cwd: repositoryRoot, encoding: "utf8" });
-  if (changes !== "") throw new Error(`a tagged release is made of what is committed, and this is not:\n${changes}`);
+  if (changes !== "") throw new Error(`a tagged release must not have uncommitted changes:\n${changes}`);
 }

@@ -82,7 +82,7 @@ interface Scenario {
 function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario | undefined): Scenario {
   let last = scenario;
   for (let retriesLeft = RETRIES_MAX; last.verdict === "too slow" && retriesLeft > 0; retriesLeft--) {
-    console.log(`${last.name}: once more, for it was too slow for a verdict`);
+    console.log(`${last.name}: retrying, because it was too slow to give a result`);
     last = rerun(last.name) ?? { ...last, verdict: "failed" };
   }
   return last;

@@ -9,7 +9,7 @@ import { repositoryRoot } from "./repository-root.ts";
  * paths. The folder becomes the root of an image that has no shell and no system packages.
  */
 const [folder] = process.argv.slice(2);
-if (folder === undefined) throw new Error("say which folder: node tools/runtime-root.ts FOLDER");
+if (folder === undefined) throw new Error("usage: node tools/runtime-root.ts FOLDER");
 // The TLS code uses private APIs of Node, so an image must contain exactly the tested version.
 if (process.versions.node !== NODE_VERSION)
   throw new Error(

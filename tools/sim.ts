@@ -8,12 +8,12 @@ import { ClusterSimulation, type SimulationFigures } from "../test/simulation/cl
  */
 const HELP = `npm run suite -- sim [options]
 
-Simulates clusters with crashes, power cuts, partitions and changes of membership. A seed decides everything: the same one
-gives the same course of events. Ends with 1 at the first seed that violates something.
+Simulates clusters with crashes, power cuts, partitions and changes of membership. A run is deterministic: the same seed
+gives the same events. Exits with 1 at the first seed that violates an invariant.
 
   --seeds N     how many seeds (default 100)
   --seed S      the first one (default 1); with --seeds 1 only this one
-  --length MS   how long things go wrong, in virtual time (default 30000)
+  --length MS   how long faults are injected, in virtual time (default 30000)
   --trace       print what the members log
   --details     print how often each thing happened
   --help        this text

@@ -3,7 +3,7 @@
  * may help.
  */
 export class JobFailedError extends Error {
-  override readonly name = "JobFailed";
+  override readonly name = "JobFailedError";
   readonly exitCode: number;
 
   constructor(exitCode: number) {

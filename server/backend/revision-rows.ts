@@ -31,7 +31,7 @@ export class RevisionRows {
   append(revision: RevisionKey, record: Uint8Array): void {
     const { main, sub } = revision;
     const last = this.#mains.length - 1;
-    assert(last < 0 || this.#isBefore(last, main, sub), "records come in the order of their revisions");
+    assert(last < 0 || this.#isBefore(last, main, sub), "records are appended in revision order");
     this.#mains.push(main);
     this.#packedSubs.push(packSubRevision(revision));
     this.#records.push(record);
@@ -44,7 +44,7 @@ export class RevisionRows {
    */
   appendAll(rows: RevisionRows): void {
     const [main, last] = [rows.firstMain, this.#mains.at(-1)];
-    assert(main === undefined || last === undefined || last < main, "records come in the order of their revisions");
+    assert(main === undefined || last === undefined || last < main, "records are appended in revision order");
     this.#mains = concatColumns(this.#mains, rows.#mains);
     this.#packedSubs = concatColumns(this.#packedSubs, rows.#packedSubs);
     this.#records = concatColumns(this.#records, rows.#records);

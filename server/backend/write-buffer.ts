@@ -125,7 +125,7 @@ export class WriteBuffer {
 
   /** Drops the sealed generation. Call it once the store has its batch. */
   flushed(): void {
-    assert(this.#sealed !== undefined, "a batch was under way");
+    assert(this.#sealed !== undefined, "a batch is being written");
     this.#sealed = undefined;
   }
 }

@@ -5,7 +5,7 @@ import { parseProxyArguments, type FlagValues, type ProxyCommand } from "./proxy
  * output.
  */
 export class ProxyStartupError extends Error {
-  override readonly name = "ProxyRefusal";
+  override readonly name = "ProxyStartupError";
   readonly stream: "stdout" | "stderr";
 
   constructor(message: string, stream: "stdout" | "stderr" = "stderr") {

@@ -150,7 +150,7 @@ class Planner {
 
   #contextOf(id: NodeId): MemberContext {
     const context = this.#context;
-    assert(context?.member.id === id, "the context of a change is the member that it names");
+    assert(context?.member.id === id, "the context of a change describes the member that the change names");
     return context;
   }
 

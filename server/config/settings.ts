@@ -37,13 +37,13 @@ export class Settings {
   /** Returns the option's parsed value. */
   get<Name extends OptionName>(name: Name): SettingValue<Name> {
     const parsed = parseOptionValue(getOption(name), this.rawValue(name));
-    return must(parsed.ok ? parsed.value : undefined, `--${name} was checked when it was given`) as SettingValue<Name>;
+    return must(parsed.ok ? parsed.value : undefined, `--${name} was validated when it was set`) as SettingValue<Name>;
   }
 
   /** Returns the option's parsed default. */
   getDefault<Name extends OptionName>(name: Name): SettingValue<Name> {
     const parsed = parseOptionValue(getOption(name), getOption(name).default);
-    return must(parsed.ok ? parsed.value : undefined, `the default of --${name} is a value`) as SettingValue<Name>;
+    return must(parsed.ok ? parsed.value : undefined, `the default of --${name} is valid`) as SettingValue<Name>;
   }
 
   /** Returns the option's unparsed value. */
@@ -129,7 +129,7 @@ function gateConflictRefusal(flag: string, gate: FeatureGate, text: string, gate
 
 function parseValidatedGates(text: string): ValueOfKind["feature-gates"] {
   const parsed = parseFeatureGates(text);
-  return must(parsed.ok ? parsed.value : undefined, "--feature-gates was checked when it was given");
+  return must(parsed.ok ? parsed.value : undefined, "--feature-gates was validated when it was set");
 }
 
 function deprecationWarnings(rawSettings: RawSettings): readonly ConfigWarning[] {

@@ -224,7 +224,7 @@ async function finishInstall(
   hardState: RecoveredLog["hardState"],
   state: RecoveredState,
 ): Promise<RecoveredLog> {
-  const confState = must(state.confState, "a store that came as a snapshot knows its configuration");
+  const confState = must(state.confState, "a store from a snapshot has a Raft configuration");
   const snapshot = { index: state.index, term: state.term, confState };
   const term = Math.max(hardState.term, state.term);
   const caughtUp = { term, vote: term === hardState.term ? hardState.vote : 0n, commit: state.index };
@@ -233,5 +233,5 @@ async function finishInstall(
 }
 
 function snapshotMetadata({ index, term, confState }: WalSnapshot): SnapshotMetadata {
-  return { index, term, confState: must(confState, "a marker says the configuration at its index") };
+  return { index, term, confState: must(confState, "a snapshot marker has the Raft configuration at its index") };
 }

@@ -17,7 +17,7 @@ port.on("message", (job: JsonJob) => {
 });
 
 function run({ typeName, content }: JsonJob): JsonResult {
-  const type = must(types.getMessage(typeName), `there is a message ${typeName}`);
+  const type = must(types.getMessage(typeName), `the message type ${typeName} is registered`);
   try {
     return { content: typeof content === "string" ? jsonToProtobuf(type, content) : protobufToJson(type, content) };
   } catch (error) {

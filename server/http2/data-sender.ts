@@ -131,7 +131,7 @@ export class DataSender<Owner> {
 
   /** Sends up to one frame of a stream's queued data, which may span many small parts. */
   #sendFrame(stream: Stream<Owner>): void {
-    const waiting = must(stream.waitingParts, "a stream that has bytes to send holds them");
+    const waiting = must(stream.waitingParts, "a stream with unsent bytes has queued parts");
     let availableBytes = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES);
     let sent = 0;
     while (availableBytes > 0 && sent < waiting.length) {

@@ -34,7 +34,7 @@ export class FrameReader {
 
   /** Accepts the next chunk. The previous one must be consumed, which means that `next` has returned false. */
   push(chunk: Uint8Array): void {
-    assert(this.#offset === this.#chunk.length, "a chunk is used up before the next one comes");
+    assert(this.#offset === this.#chunk.length, "a chunk is consumed before the next one is pushed");
     this.#chunk = chunk;
     this.#offset = 0;
   }

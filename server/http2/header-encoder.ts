@@ -113,7 +113,7 @@ function writeString(bytes: number[], text: string): void {
   writeInteger(bytes, 0x00, 0x7f, text.length);
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
-    assert(code <= 0xff, "header strings hold one character a byte");
+    assert(code <= 0xff, "each character of a header string fits in one byte");
     bytes.push(code);
   }
 }

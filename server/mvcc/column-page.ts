@@ -49,7 +49,7 @@ export class ColumnPage {
   }
 
   take(): number {
-    assert(!this.isFull, "no slot is requested from a full page");
+    assert(!this.isFull, "no block is allocated from a full page");
     const bit = 31 - Math.clz32(this.#freeMask);
     this.#freeMask = (this.#freeMask & ~(1 << bit)) >>> 0;
     return bit * BLOCK_KEYS;

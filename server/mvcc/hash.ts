@@ -101,7 +101,7 @@ export class HashKv {
 
   #isIncluded(key: Uint8Array): boolean {
     const { revision, compactRevision, keep } = this.#options;
-    const { main, sub, isTombstone } = must(decodeRevision(key), "a row of bucket key has a revision as its key");
+    const { main, sub, isTombstone } = must(decodeRevision(key), "a row in the key bucket has a revision as its key");
     if (main > revision) return false;
     if (main <= compactRevision && !keep.isEmpty && !keep.has(main, sub)) return false;
     return !(isTombstone && main === compactRevision);

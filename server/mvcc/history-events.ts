@@ -86,7 +86,10 @@ export class HistoryEvents<Reader extends HistoryReader> {
   *addRows(rows: readonly StoreRow[]): Slices<void> {
     let checks = 0;
     for (const [storeKey, record] of rows) {
-      const { main, isTombstone } = must(decodeRevision(storeKey, 1), "a row of bucket key is named by its revision");
+      const { main, isTombstone } = must(
+        decodeRevision(storeKey, 1),
+        "a row in the key bucket has a revision as its key",
+      );
       if (main !== this.#revision) this.finish();
       this.#revision = main;
       this.#addEvent(record, isTombstone ? main : undefined);

@@ -81,7 +81,7 @@ export class MvccLoader {
 
   /** Loads a row. The row key begins at `position` in `key`. */
   row(key: Uint8Array, position: number, record: Uint8Array): void {
-    const revision = must(decodeRevision(key, position), "a row of bucket key has a revision as its key");
+    const revision = must(decodeRevision(key, position), "a row in the key bucket has a revision as its key");
     const kv = decodeRecord(record);
     const name = byteString(kv.key);
     const rowBytes = key.length - position + record.length;

@@ -260,7 +260,7 @@ export class Mvcc implements RangeView, RecordCache {
    * after computing the compaction's hash, which needs those rows.
    */
   *compactionSlices(job: CompactionJob): Generator<readonly KeyVersion[], void> {
-    assert(job === this.#jobs[0], "compactions are done in their order");
+    assert(job === this.#jobs[0], "compactions run in order");
     this.#cleanedRevision = job.revision;
     let from: string | undefined = "";
     while (from !== undefined) {
@@ -280,7 +280,7 @@ export class Mvcc implements RangeView, RecordCache {
 
   /** Marks a compaction as finished. Call it after the rows of all its slices have been deleted. */
   finishCompaction(job: CompactionJob): void {
-    assert(job === this.#jobs[0], "compactions are done in their order");
+    assert(job === this.#jobs[0], "compactions run in order");
     this.#setJobs(this.#jobs.slice(1));
     this.#buffer.put("meta", META.finishedCompactRevision, encodeCompactRevision(job.revision));
   }

@@ -247,7 +247,7 @@ export class TreeIndex implements HistoryIndex {
 
 function insertIntoBlock(block: KeyBlock, key: ByteString, version: KeyVersion): Split | undefined {
   const found = block.find(key);
-  assert(found < 0, "a key is added without its history only if it has none");
+  assert(found < 0, "a key that is inserted is not in the index yet");
   const position = ~found;
   if (!block.isFull) {
     block.insert(position, key, version);

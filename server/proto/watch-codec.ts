@@ -22,7 +22,7 @@ const KV_TAG = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x
  * of watchers. The bytes are stored on the message itself, which is immutable by then. A WeakMap would cost more than
  * encoding again.
  */
-const CACHED_ENCODING = Symbol("form on the wire");
+const CACHED_ENCODING = Symbol("cached encoding");
 
 /**
  * The largest event list whose encoding is cached. The cache is not charged to any memory account while the list is

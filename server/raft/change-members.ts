@@ -18,10 +18,7 @@ export function changeMembers(before: Members, anyChange: AnyConfChange, options
   if (isLeaveJoint(change)) result = leaveJoint(before, options);
   else if (kind === "none") result = simpleChange(before, change.changes, options);
   else result = enterJoint(before, change.changes, { ...options, autoLeave: kind === "auto-leave" });
-  assert(
-    "members" in result,
-    `a committed membership change is possible: ${"refused" in result ? result.refused : ""}`,
-  );
+  assert("members" in result, `a committed membership change is valid: ${"refused" in result ? result.refused : ""}`);
   return result.members;
 }
 

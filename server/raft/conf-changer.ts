@@ -107,7 +107,7 @@ class Draft {
   leave(): void {
     for (const id of this.#learnersNext) {
       this.#learners.add(id);
-      must(this.#progress.get(id), "a future learner has a progress").isLearner = true;
+      must(this.#progress.get(id), "a future learner has a progress record").isLearner = true;
     }
     this.#learnersNext.clear();
     for (const id of this.outgoing) {

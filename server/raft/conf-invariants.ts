@@ -8,7 +8,7 @@ import type { Progress } from "./progress.ts";
 export function checkConfiguration(configuration: Configuration, progress: ReadonlyMap<NodeId, Progress>): void {
   const { incoming, outgoing, learners, learnersNext, autoLeave } = configuration;
   for (const ids of [incoming, outgoing, learners, learnersNext]) {
-    for (const id of ids) assert(progress.has(id), `member ${id} has a progress`);
+    for (const id of ids) assert(progress.has(id), `member ${id} has a progress record`);
   }
   for (const id of learnersNext) {
     assert(outgoing.has(id), `future learner ${id} is an outgoing voter`);

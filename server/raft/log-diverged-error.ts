@@ -7,7 +7,7 @@ import type { EntryId } from "./log.ts";
  * lost acknowledged writes, and this member may hold the only remaining copy.
  */
 export class LogDivergedError extends ExplainedError {
-  override readonly name = "OtherHistoryError";
+  override readonly name = "LogDivergedError";
 
   constructor(leaderEntry: EntryId, localTerm: Term) {
     super(

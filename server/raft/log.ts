@@ -138,7 +138,7 @@ export class Log {
   /** Advances the commit index. It never decreases. */
   commitTo(index: Index): void {
     if (index <= this.#committed) return;
-    assert(index <= this.lastIndex, "only entries that are there are committed; was the log truncated or lost?");
+    assert(index <= this.lastIndex, "the commit index is within the log; was the log truncated or lost?");
     this.#committed = index;
   }
 
@@ -153,7 +153,10 @@ export class Log {
    * Records that the application has applied up to `index`. `size` is the encoded size of the newly applied entries.
    */
   appliedTo(index: Index, size: number): void {
-    assert(index <= this.#committed && index >= this.applied, "what is applied is committed and never goes back");
+    assert(
+      index <= this.#committed && index >= this.applied,
+      "the applied index never decreases or exceeds the commit index",
+    );
     this.#window.appliedTo(index, size);
   }
 
@@ -178,8 +181,8 @@ export class Log {
 
   /** Records that these committed entries were delivered to the application. */
   acceptApplying(entries: readonly Entry[], allowUnstable: boolean): void {
-    const last = must(entries.at(-1), "something is applied").index;
-    assert(last <= this.#committed, "what is applied is committed");
+    const last = must(entries.at(-1), "there is at least one entry to apply").index;
+    assert(last <= this.#committed, "only committed entries are applied");
     this.#window.accept(last, { size: entriesSize(entries), hasMore: last < this.#maxAppliable(allowUnstable) });
   }
 

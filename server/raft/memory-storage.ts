@@ -28,7 +28,7 @@ export class MemoryStorage implements Storage {
 
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
     if (lo <= this.#base.index) return undefined;
-    assert(hi <= this.lastIndex() + 1, "only entries that are there are asked for");
+    assert(hi <= this.lastIndex() + 1, "the requested entries are within the log");
     const first = this.#packedIndex + 1;
     if (lo >= first) return limitEntries(this.#entries.slice(lo - first, hi - first), maxSize);
     const packed = this.#packed.entries(lo, Math.min(hi, first), maxSize);
@@ -113,7 +113,7 @@ export class MemoryStorage implements Storage {
   /** Discards the entries up to `index`, which must have been applied. */
   compact(index: Index): void {
     if (index <= this.#base.index) return;
-    const term = must(this.term(index), "only entries that are there are compacted");
+    const term = must(this.term(index), "the compaction index is within the log");
     this.#packed.dropUpTo(index);
     if (index > this.#packedIndex) {
       this.#entries = this.#entries.slice(index - this.#packedIndex);

@@ -18,7 +18,7 @@ export function send(raft: RaftState, fields: MessageFields): void {
     raft.messagesAfterAppend.push(message);
     return;
   }
-  assert(message.to !== raft.id, "only promises are sent to oneself");
+  assert(message.to !== raft.id, "a member sends only votes and acknowledgments to itself");
   raft.messages.push(message);
 }
 

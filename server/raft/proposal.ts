@@ -15,7 +15,7 @@ export type ProposalResult = "accepted" | "dropped";
 
 /** Appends proposals to the leader's log and broadcasts them. */
 export function propose(raft: RaftState, entries: readonly Entry[]): ProposalResult {
-  assert(entries.length > 0, "something is proposed");
+  assert(entries.length > 0, "a proposal has at least one entry");
   const isMember = raft.tracker.get(raft.id) !== undefined;
   if (!isMember || raft.leadTransferee !== NO_NODE) return "dropped";
   const checked = entries.map((entry, i) => checkConfChange(raft, entry, raft.log.lastIndex + 1 + i));

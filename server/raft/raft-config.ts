@@ -58,13 +58,16 @@ export interface RaftConfig {
 
 /** Validates the settings, and replaces limits of 0 with their effective values. */
 export function resolveConfig(config: RaftConfig): RaftConfig {
-  assert(config.id !== NO_NODE && !isLocalTarget(config.id), "a member has an id of its own");
-  assert(config.heartbeatTicks > 0, "a heartbeat takes at least one tick");
-  assert(config.electionTicks > config.heartbeatTicks, "an election takes longer than a heartbeat");
+  assert(config.id !== NO_NODE && !isLocalTarget(config.id), "a member's ID is neither zero nor reserved");
+  assert(config.heartbeatTicks > 0, "the heartbeat interval is at least one tick");
+  assert(config.electionTicks > config.heartbeatTicks, "the election timeout is longer than the heartbeat interval");
   assert(config.maxInflightMessages > 0, "at least one message may be in flight");
-  assert(config.readOnly === "safe" || config.checkQuorum, "a lease needs the quorum check");
+  assert(config.readOnly === "safe" || config.checkQuorum, "lease-based reads require checkQuorum");
   const maxInflightBytes = config.maxInflightBytes || Infinity;
-  assert(maxInflightBytes >= config.maxSizePerMessage || config.maxInflightBytes === 0, "one message fits in flight");
+  assert(
+    maxInflightBytes >= config.maxSizePerMessage || config.maxInflightBytes === 0,
+    "maxInflightBytes allows at least one message",
+  );
   return {
     ...config,
     maxInflightBytes,

@@ -18,7 +18,7 @@ export function broadcastAppend(raft: RaftState): void {
 
 /** Sends a follower its next entries, or a snapshot if they are compacted. Returns false if nothing was sent. */
 export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { readonly evenIfEmpty: boolean }): boolean {
-  const progress = must(raft.tracker.get(to), "entries are sent to members");
+  const progress = must(raft.tracker.get(to), "the recipient of an append is a member");
   if (progress.isPaused) return false;
   const index = progress.next - 1;
   const logTerm = raft.log.term(index);
@@ -54,7 +54,7 @@ function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean 
   if (!progress.isRecentlyActive) return false;
   const snapshot = raft.log.snapshot();
   if (snapshot === undefined) return false;
-  assert(snapshot.metadata.index > 0, "where entries are compacted there is a snapshot");
+  assert(snapshot.metadata.index > 0, "a compacted log has a snapshot");
   progress.becomeSnapshot(snapshot.metadata.index);
   send(raft, { type: MessageType.Snap, to, snapshot });
   return true;

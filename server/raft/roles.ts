@@ -14,7 +14,7 @@ export function becomeFollower(raft: RaftState, term: Term, leader: NodeId): voi
 
 /** Becomes a candidate in the next term and votes for itself. */
 export function becomeCandidate(raft: RaftState): void {
-  assert(raft.role !== "leader", "a leader does not stand for election");
+  assert(raft.role !== "leader", "a leader does not campaign");
   reset(raft, raft.term + 1);
   raft.vote = raft.id;
   raft.role = "candidate";
@@ -22,7 +22,7 @@ export function becomeCandidate(raft: RaftState): void {
 
 /** Becomes a pre-candidate. The term and the vote do not change, so a pre-vote does not disrupt the cluster. */
 export function becomePreCandidate(raft: RaftState): void {
-  assert(raft.role !== "leader", "a leader does not stand for election");
+  assert(raft.role !== "leader", "a leader does not campaign");
   raft.tracker.resetVotes();
   raft.leader = NO_NODE;
   raft.role = "pre-candidate";
@@ -30,7 +30,7 @@ export function becomePreCandidate(raft: RaftState): void {
 
 /** Becomes the leader and appends an empty entry of the new term. */
 export function becomeLeader(raft: RaftState): void {
-  assert(raft.role !== "follower", "only who was elected leads");
+  assert(raft.role !== "follower", "a follower does not become leader without an election");
   reset(raft, raft.term);
   raft.leader = raft.id;
   raft.role = "leader";

@@ -100,7 +100,7 @@ export class Unstable {
 
   /** Appends entries, replacing any from their first index on. The replaced indexes will be written again. */
   truncateAndAppend(entries: readonly Entry[]): void {
-    const from = must(entries[0], "something is appended").index;
+    const from = must(entries[0], "there is at least one entry to append").index;
     assert(from <= this.#offset + this.#entries.length, "a log has no gaps");
     if (from <= this.#offset) {
       this.#entries = [...entries];

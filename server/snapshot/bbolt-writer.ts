@@ -52,7 +52,7 @@ export class BboltWriter {
 
   /** Begins the next bucket. Names must be in ascending order. Empty buckets are written too. */
   beginBucket(name: string, minLeafBytes = 0): void {
-    assert(this.#bucket === undefined || this.#bucket.name < name, "buckets come in the order of their names");
+    assert(this.#bucket === undefined || this.#bucket.name < name, "buckets are added in name order");
     this.#endBucket();
     this.#bucket = { name, tree: new TreeBuilder(this.#writePage, minLeafBytes) };
   }

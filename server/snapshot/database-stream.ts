@@ -95,7 +95,7 @@ class RowSequence {
   #advanceTo(name: string): void {
     while (this.#names[this.#begunCount - 1] !== name) {
       const next = this.#names[this.#begunCount++];
-      assert(next !== undefined, `bucket ${name} was named and comes in order`);
+      assert(next !== undefined, `bucket ${name} is listed and arrives in order`);
       this.#writer.beginBucket(next, next === "key" ? this.#minRecordLeafBytes : 0);
     }
   }

@@ -28,7 +28,7 @@ export function downloadReleasedPrograms(
     }
   } catch (error) {
     if (!(error instanceof DownloadError)) throw error;
-    console.log(`  going on without the download: ${error.message}`);
+    console.log(`  continuing without the download: ${error.message}`);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

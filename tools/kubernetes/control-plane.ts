@@ -17,7 +17,7 @@ const pki = (file: string): string => join(pkiFolder, file);
 export function storeProgram(store: Store): Program {
   const kvorumPath = join(repositoryRoot, "dist/bin/etcd");
   if (store === "kvorum" && !existsSync(kvorumPath))
-    throw new Error("dist/bin/etcd is not there: build it with `npm run build`");
+    throw new Error("dist/bin/etcd does not exist: build it with `npm run build`");
   return {
     name: "etcd",
     command: [

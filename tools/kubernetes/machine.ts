@@ -46,7 +46,7 @@ export async function startMachine(): Promise<void> {
   parent.unref();
   if (parent.pid === undefined) throw new Error("unshare, of Debian's package util-linux, does not start");
   writeFileSync(pidFile, processIdentity(parent.pid) ?? "");
-  connect(await pollUntil("the machine's first process runs", START_TIMEOUT_MS, readyInitPid));
+  connect(await pollUntil("the machine's init process is running", START_TIMEOUT_MS, readyInitPid));
 }
 
 /** Kills the machine and all its processes. Returns whether a machine was running. */
@@ -55,7 +55,7 @@ export async function stopMachine(): Promise<boolean> {
   if (parent === undefined) return false;
   const pid = onlyChild(parent);
   process.kill(pid ?? parent, "SIGKILL");
-  await pollUntil("the machine ends", COMMAND_TIMEOUT_MS, () =>
+  await pollUntil("the machine has stopped", COMMAND_TIMEOUT_MS, () =>
     parentPid() === undefined && (pid === undefined || processIdentity(pid) === undefined) ? true : undefined,
   );
   return true;
@@ -64,7 +64,7 @@ export async function stopMachine(): Promise<boolean> {
 /** Returns the command line that runs a command inside the machine. */
 export function inMachine(command: readonly string[]): readonly [program: string, ...args: string[]] {
   const pid = machinePid();
-  if (pid === undefined) throw new Error("no cluster runs here: start one with `node tools/kubernetes/main.ts up`");
+  if (pid === undefined) throw new Error("no cluster is running: start one with `node tools/kubernetes/main.ts up`");
   return ["nsenter", "--target", String(pid), "--pid", "--net", "--mount", "--uts", "--ipc", "--", ...command];
 }
 

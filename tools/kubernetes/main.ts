@@ -11,7 +11,7 @@ Needs Linux, root and Debian's packages, which "up" installs. The first "up" dow
 KVORUM_KUBERNETES. If its release is out of reach, "up" takes it from conda-forge (up to 1.34) or builds it with Go.
 
 ${hostChanges()}
-It has no way to the world: images come by "load-image", and only names of the cluster are resolved.
+The cluster has no outside network access. Load images with "load-image". Only cluster names resolve.
 
 Try:
   node tools/kubernetes/main.ts up
@@ -26,29 +26,28 @@ const program = new Command("kubernetes")
   .addHelpText("after", HELP_FOOTER);
 program
   .command("up")
-  .description("start it, or leave the one that runs as it is; ends when pods with claims can run")
+  .description("start the cluster unless it is running, and wait until pods with claims can run")
   .addOption(
-    new Option(
-      "--store <server>",
-      "what keeps its state: etcd 3.6 (as a rule), or Kvorum's own server of dist/bin",
-    ).choices(STORES),
+    new Option("--store <server>", "the API server's store: etcd 3.6 (the default), or Kvorum from dist/bin").choices(
+      STORES,
+    ),
   )
   .action((options: { readonly store?: Store }) => up(options));
 program
   .command("down")
-  .description("end it, or what a crash left of it, and remove all its data")
+  .description("stop the cluster, or clean up after a crash, and remove all its data")
   .action(() => down());
 program
   .command("status")
-  .description("what runs, and where its logs are")
+  .description("show the running programs and their log files")
   .action(async () => {
     console.log((await status()).join("\n"));
   });
 program
   .command("load-image")
-  .description("build this checkout's image and give it to the node")
-  .option("--from <folder>", "another checkout, which nobody edits meanwhile")
-  .option("--s3", "the image of an S3 gateway, for backups, instead")
+  .description("build this checkout's image and load it onto the node")
+  .option("--from <folder>", "build another checkout, which must not change during the build")
+  .option("--s3", "load the image of an S3 gateway for backups instead")
   .action(async ({ from, s3 }: { readonly from?: string; readonly s3?: boolean }) => {
     console.log(await (s3 === true ? loadS3Gateway() : loadImage(from === undefined ? {} : { folder: from })));
   });

@@ -58,7 +58,7 @@ state = "${statePath("containerd", "state")}"
   address = "${containerdSocket}"
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "${PAUSE_IMAGE}"
-  # Root in a sandbox may not be allowed to lower it, and then no pod would start.
+  # In a sandbox, root may not be allowed to lower the OOM score, and then no pod would start.
   restrict_oom_score_adj = true
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "/usr/lib/cni"

@@ -31,12 +31,12 @@ export function requirePackages(only?: readonly Package[]): void {
   const command = `apt-get install --yes --no-install-recommends ${missing.join(" ")}`;
   if (process.getuid?.() !== 0) throw new Error(`Debian packages are missing; type: sudo ${command}`);
   if (!isInstalled("apt-get"))
-    throw new Error(`there is no apt-get here: install what these Debian packages hold: ${missing.join(" ")}`);
+    throw new Error(`apt-get is not available: install the equivalents of these Debian packages: ${missing.join(" ")}`);
   console.log(`installing Debian packages: ${missing.join(" ")}`);
   // The first attempt fails if the package lists are missing or out of date.
   if (!apt(command)) {
     apt("apt-get update");
-    if (!apt(command)) throw new Error(`that failed; see what this says: ${command}`);
+    if (!apt(command)) throw new Error(`the installation failed; run this command for details: ${command}`);
   }
 }
 

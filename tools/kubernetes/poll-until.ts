@@ -20,5 +20,5 @@ export async function pollUntil<T>(
     }
     await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
   }
-  throw new Error(`waited ${String(timeoutMs / 1000)} s until ${description}, in vain`, { cause });
+  throw new Error(`timed out after ${String(timeoutMs / 1000)} s waiting until ${description}`, { cause });
 }

@@ -37,7 +37,7 @@ export function isRunning(name: string): boolean {
 export async function stopProgram(name: string, signalName: "TERM" | "KILL" = "TERM"): Promise<void> {
   const pid = readPid(name);
   if (pid === undefined || !signal(pid, signalName)) return;
-  await pollUntil(`${name} ends`, STOP_TIMEOUT_MS, () => (signal(pid, "0") ? undefined : true));
+  await pollUntil(`${name} exits`, STOP_TIMEOUT_MS, () => (signal(pid, "0") ? undefined : true));
 }
 
 /** Returns the path of a program's log. */

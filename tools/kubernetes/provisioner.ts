@@ -73,7 +73,7 @@ async function callWithRetry(verb: string, name: string, call: () => Promise<unk
       return;
     } catch (error) {
       if (error instanceof ApiException && [404, 409].includes(error.code)) return;
-      console.error(`${name} could not be ${verb}, tried again: ${String(error)}`);
+      console.error(`${name} could not be ${verb}, retrying: ${String(error)}`);
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
   }
@@ -88,7 +88,7 @@ async function keepWatching<T extends KubernetesObject>(informer: Informer<T>, r
     }
   };
   const restartLater = (error: unknown): void => {
-    console.error(`the watch of ${resource} ended, begun again: ${String(error)}`);
+    console.error(`the watch of ${resource} failed, restarting it: ${String(error)}`);
     setTimeout(() => void start(), RECONNECT_MS);
   };
   informer.on("error", restartLater);

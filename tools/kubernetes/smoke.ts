@@ -34,9 +34,9 @@ const STEPS: readonly (readonly [description: string, action: () => Promise<void
     },
   ],
   ["a pod under the restricted profile runs our image, finds no shell, and writes to its claim", runPod],
-  ["its log has the version of etcd that it stands for", readLog],
-  ["its data lies in a folder of its volume, for its group", findData],
-  ["the folder goes with the claim", removeClaim],
+  ["its log shows the compatible etcd version", readLog],
+  ["its data is in the volume's folder and belongs to its user and group", findData],
+  ["the folder is removed with the claim", removeClaim],
   ...(wasAlreadyRunning ? [] : [["nothing of the cluster is left", takeDown] as const]),
 ];
 
@@ -63,7 +63,7 @@ async function runPod(): Promise<void> {
     await pollUntil("the object is admitted", WAIT_TIMEOUT_MS, () =>
       kubectlWithInput(JSON.stringify({ apiVersion: "v1", ...object }), "apply", "-f", "-"),
     );
-  const phase = await pollUntil("the pod ends", POD_TIMEOUT_MS, async () => {
+  const phase = await pollUntil("the pod has finished", POD_TIMEOUT_MS, async () => {
     const output = await kubectl("get", "pod", "etcd", `--namespace=${NAMESPACE}`, "--output=jsonpath={.status.phase}");
     return output === "Succeeded" || output === "Failed" ? output : undefined;
   });

@@ -6,11 +6,11 @@ import { programs } from "./programs.ts";
 /** Returns a status report on the cluster's programs, its node and its pods, as lines of text. */
 export async function status(): Promise<readonly string[]> {
   const store = runningStore();
-  if (store === undefined) return ["no cluster runs here"];
+  if (store === undefined) return ["no cluster is running"];
   const rows = programs(store).map(
     ({ name }) => `${isRunning(name) ? "runs " : "ENDED"}  ${name.padEnd(24)}${logFile(name)}`,
   );
-  return [`a cluster runs, its store is ${store}`, ...rows, "", ...(await objects())];
+  return [`a cluster is running with the store ${store}`, ...rows, "", ...(await objects())];
 }
 
 async function objects(): Promise<readonly string[]> {
@@ -18,6 +18,6 @@ async function objects(): Promise<readonly string[]> {
     const output = await kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide", "--request-timeout=5s");
     return output.trimEnd().split("\n");
   } catch (error) {
-    return [`the API server does not answer: ${String(error)}`];
+    return [`the API server does not respond: ${String(error)}`];
   }
 }

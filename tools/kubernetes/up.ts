@@ -91,7 +91,7 @@ async function start(store: Store, logStep: (message: string) => void): Promise<
 }
 
 async function loadProgramImages(logStep: (message: string) => void): Promise<void> {
-  await pollUntil("containerd answers", READY_TIMEOUT_MS, async () => (await isContainerdReady()) || undefined);
+  await pollUntil("containerd responds", READY_TIMEOUT_MS, async () => (await isContainerdReady()) || undefined);
   await importImages(programImage(PAUSE[0], PAUSE_IMAGE, PAUSE.slice(1)));
   await importImages(programImage(join(binFolder(), "coredns"), COREDNS_IMAGE));
   logStep("containerd is running, with the pause and DNS images");
@@ -124,7 +124,7 @@ async function waitForProvisioner(logStep: (message: string) => void): Promise<v
     readFileSync(logFile(provisioner.name), "utf8").includes(PROVISIONER_READY) ? true : undefined,
   );
   // The namespace admits no pod until its default service account exists.
-  await pollUntil("the default service account is there", READY_TIMEOUT_MS, () =>
+  await pollUntil("the default service account exists", READY_TIMEOUT_MS, () =>
     kubectl("get", "serviceaccount", "default", "--namespace=default", "--output=name"),
   );
   logStep("the volume provisioner is ready");

@@ -6,7 +6,7 @@ const DIGEST = /@sha256:[0-9a-f]{64}$/;
 
 /** Returns the base image that a Dockerfile names. */
 export function parseBaseImage(dockerfile: string): string {
-  return must(BASE_LINE.exec(dockerfile)?.[1], "the Dockerfile names its base");
+  return must(BASE_LINE.exec(dockerfile)?.[1], "the Dockerfile has an ARG BASE line");
 }
 
 /** Checks whether an image reference includes a digest, so that it always refers to the same image. */

@@ -45,7 +45,7 @@ export function requireImageBuilder({ architectures }: Release, base: string): v
     if (architecture === hostArchitecture || existsSync(`/proc/sys/fs/binfmt_misc/${EMULATORS[architecture]}`))
       continue;
     throw new Error(
-      `this machine runs no programs for ${architecture}: install qemu-user-static and binfmt-support, or pass --architectures ${hostArchitecture}`,
+      `this machine cannot run programs for ${architecture}: install qemu-user-static and binfmt-support, or pass --architectures ${hostArchitecture}`,
     );
   }
   requirePackages(base === LOCAL_BASE ? ["buildah", "mmdebstrap"] : ["buildah"]);
@@ -129,7 +129,7 @@ async function verifyImage(name: string, architecture: Architecture): Promise<Ru
     >;
     if (declaredArchitecture !== architecture || arch !== NODE_ARCH[architecture])
       throw new Error(
-        `the image for ${architecture} says that it is for ${declaredArchitecture}, and its Node.js is for ${arch}`,
+        `the image for ${architecture} is labeled as ${declaredArchitecture}, and its Node.js is for ${arch}`,
       );
     await run("etcd", "--version");
     await run("etcdctl", "version");

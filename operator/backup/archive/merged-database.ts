@@ -136,5 +136,5 @@ function sortByKey(rows: readonly BboltRow[]): readonly BboltRow[] {
 }
 
 function parseRevisionKey(name: Uint8Array): RevisionKey {
-  return must(decodeRevision(name), "the base was checked, so its rows are named by revisions");
+  return must(decodeRevision(name), "the base was verified, so its row keys are revisions");
 }

@@ -124,7 +124,7 @@ function requireOneCluster(catalogs: readonly Catalog[], situation: string, advi
 
 function newestPoint(catalogs: readonly Catalog[]): Point {
   requireOneCluster(catalogs, "have an archive", "name a time, or set fromArchive.clusterUID");
-  const catalog = must(latestCatalog(catalogs), "a cluster without an archive is refused earlier");
+  const catalog = must(latestCatalog(catalogs), "a cluster without an archive is rejected earlier");
   return { catalog, revision: newestRevision(catalog) };
 }
 

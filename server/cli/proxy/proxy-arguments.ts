@@ -27,7 +27,7 @@ export class FlagValues {
 
   text(name: string): string {
     const value = this.#get(name);
-    assert(typeof value === "string", `--${name} is a text`);
+    assert(typeof value === "string", `--${name} is a string`);
     return value;
   }
 
@@ -44,7 +44,7 @@ export class FlagValues {
 
   isSet(name: string): boolean {
     const value = this.#get(name);
-    assert(typeof value === "boolean", `--${name} is a switch`);
+    assert(typeof value === "boolean", `--${name} is a boolean`);
     return value;
   }
 
@@ -56,7 +56,7 @@ export class FlagValues {
   }
 
   #get(name: string): OptionValue {
-    return must(this.#values.get(name), `there is a flag --${name}`);
+    return must(this.#values.get(name), `the flag --${name} exists`);
   }
 }
 

@@ -68,7 +68,7 @@ export function findFlag(name: string): Option | undefined {
 
 /** Returns the flag with this current name. */
 export function getOption(name: OptionName): Option {
-  return must(BY_NAME.get(name), `there is an option ${name}`);
+  return must(BY_NAME.get(name), `the option ${name} exists`);
 }
 
 function aliasToOption(alias: Alias): Option {
@@ -77,6 +77,6 @@ function aliasToOption(alias: Alias): Option {
     const gate = FEATURE_GATES[alias.gate];
     return { name: alias.name, kind: "bool", default: String(gate.default), status: "works", help };
   }
-  const target = must(BY_NAME.get(alias.flag ?? ""), `the flag behind --${alias.name} exists`);
+  const target = must(BY_NAME.get(alias.flag ?? ""), `the flag that replaces --${alias.name} exists`);
   return { ...target, name: alias.name, help };
 }

@@ -147,7 +147,7 @@ async function applyEntry({ store, machine }: LoadedStore, entry: Entry): Promis
   const applying = machine.apply(entry, request, { nowMs: 0, isWaiting: false });
   for (let step = applying.next(); !step.done;) {
     const rows = typeof step.value === "object" ? await store.getMany(step.value.map(rowKey)) : undefined;
-    step = applying.next(rows?.map((row) => must(row, "a record that the index names is in the store")));
+    step = applying.next(rows?.map((row) => must(row, "every record in the index exists in the store")));
   }
   return undefined;
 }

@@ -183,7 +183,7 @@ export class MemberRun {
     const { owner } = this.#contents;
     if (permit.mode === "Adopt") {
       const previousOwner = adoptableOwner(recipient, this.#contents);
-      assert(previousOwner, "an Adopt permit is refused where nothing was left");
+      assert(previousOwner, "an Adopt permit is rejected if the volume has no adoptable owner");
       return { ...previousOwner, permit: { ...previousOwner.permit, clusterUid: permit.clusterUid } };
     }
     const isReplaced = hasPreparedRestore(recipient, this.#contents);
@@ -250,7 +250,7 @@ export class MemberRun {
   #memberOptions(owner: OwnerFile): MemberOptions {
     const { config, logger, peerServer, peerTls, onFatal } = this.#options;
     const startConfig = memberStartConfig(config, owner);
-    assert(startConfig.ok, "the permit in an owner file could be used when it was taken");
+    assert(startConfig.ok, "the permit in an owner file was validated when it was accepted");
     return {
       config: startConfig.value,
       logger,

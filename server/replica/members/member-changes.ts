@@ -108,7 +108,7 @@ export class MemberChanges {
         else this.#checkQuorum(progress);
       },
     });
-    return must(replica.machine.membership.member(id), "a member that was added is there");
+    return must(replica.machine.membership.member(id), "an added member is in the membership");
   }
 
   async remove(id: NodeId, context: RequestContext): Promise<void> {

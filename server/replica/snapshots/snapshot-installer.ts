@@ -116,7 +116,7 @@ export class SnapshotInstaller {
     const { disk, folder, machine: options, openStore, workQueue, logger, onFailure } = this.#options;
     const { index, confState } = snapshot.metadata;
     const newFolder = this.#accepted.get(index);
-    assert(newFolder !== undefined, "the database of a snapshot is received before raft takes its message");
+    assert(newFolder !== undefined, "the body of a snapshot is received before Raft accepts its message");
     this.#accepted.delete(index);
     const targetFolder = storeFolder(folder, index);
     await disk.remove(targetFolder);
