@@ -55,19 +55,8 @@ export interface PeerMessagesOptions {
  * Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine's side.
  */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
-  const {
-    selfId,
-    clusterId,
-    clock,
-    raft,
-    members,
-    pauseDetector,
-    client,
-    removalReports,
-    olderCopyGuard,
-    canPropose,
-    onStepped,
-  } = options;
+  const { selfId, clusterId, raft, members, pauseDetector, client, removalReports, olderCopyGuard } = options;
+  const { clock, canPropose, onStepped } = options;
   const proposals = new ForwardedProposals({
     clock,
     canPropose,
@@ -89,15 +78,10 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     },
     onMessage(message) {
       // A removed member may still send messages, which must not disrupt the remaining members.
-      if (
-        members.isRemoved(message.from) ||
-        options.electionHold.shouldDrop(message.type) ||
-        olderCopyGuard.shouldDrop(message)
-      )
-        return;
-      if (message.type === MessageType.Prop) {
-        handleProposal(options, proposals, message);
-      } else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
+      if (members.isRemoved(message.from)) return;
+      if (options.electionHold.shouldDrop(message.type) || olderCopyGuard.shouldDrop(message)) return;
+      if (message.type === MessageType.Prop) handleProposal(options, proposals, message);
+      else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
       else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
       else if (message.type !== MessageType.TransferLeader || !isTransferringLeadership(raft)) step(options, message);
     },

@@ -78,14 +78,7 @@ export async function observeCluster(
   const objects = objectsWithSecrets(dependencies, cluster);
   const recorded = recordedState(cluster, objects);
   const clients = clusterClients(dependencies, cluster);
-  const probeDependencies = {
-    requestPeer: clusterPeers(dependencies, cluster),
-    podVersions: dependencies.podVersions,
-    members: clients,
-  };
-  const probes = await Promise.all(
-    objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(probeDependencies, pod) })),
-  );
+  const probes = await probePods(dependencies, cluster, objects, clients);
   const listed = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
   const source = await observeTakeOver(dependencies, cluster, listed);
   const members = source ? source.members : listed;
@@ -107,12 +100,11 @@ export async function observeCluster(
   const outside = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
   const safe = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
-  const inputs = { minAvailable, isRestricted: restricted, outside, tlsMode: tls.mode };
   const safeChange = safe === cluster ? change : changeFor(safe);
-  const desiredResources = desiredObjects(dependencies, safe, objects, { ...inputs, change: safeChange });
-  const objectStates = desiredResources.map((desiredObject) =>
-    observeOwnedObject(dependencies, cluster, desiredObject, objects.secrets.layout),
-  );
+  const inputs = { minAvailable, isRestricted: restricted, outside, tlsMode: tls.mode, change: safeChange };
+  const desiredResources = desiredObjects(dependencies, safe, objects, inputs);
+  const { layout } = objects.secrets;
+  const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const observation: Observation = {
     nowMs,
     cluster: {
@@ -143,12 +135,18 @@ export async function observeCluster(
     ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
   const checked = await withDryRuns(dependencies.client, cluster, objects, observation);
-  return {
-    observation: checked,
-    objects,
-    desiredResources,
-    ...(source && { preferredClient: () => sourceClient(source, pods) }),
-  };
+  const preferredClient = source && (() => sourceClient(source, pods));
+  return { observation: checked, objects, desiredResources, ...(preferredClient && { preferredClient }) };
+}
+
+function probePods(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  { pods }: ClusterObjects,
+  members: MemberClients,
+): Promise<PodProbe[]> {
+  const ports = { requestPeer: clusterPeers(dependencies, cluster), podVersions: dependencies.podVersions, members };
+  return Promise.all(pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(ports, pod) })));
 }
 
 function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
