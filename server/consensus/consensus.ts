@@ -90,7 +90,7 @@ export class Consensus implements Log {
       ...options.backlogSpace,
       clock,
       logger,
-      logId: this.#log,
+      log: this.#log,
       raft: () => this.#raft,
       isConnected: this.#isConnected,
       onStepped: () => this.#loop.schedule(),
@@ -124,7 +124,7 @@ export class Consensus implements Log {
     });
     this.#compactor = new LogCompactor({
       ...options,
-      logId: this.#log,
+      log: this.#log,
       retention: this.#retention,
       onMarkerWritten: (durationMs) => {
         options.stats.markerSeconds.observe(durationMs / 1000);
@@ -140,19 +140,10 @@ export class Consensus implements Log {
     this.#olderCopyGuard = new OlderCopyGuard({
       ...options,
       raft: this.#raft,
-      logId: this.#log,
+      log: this.#log,
       members: this.#members,
     });
-    this.#firstElection = new FirstElection(
-      { selfId: options.selfId, peers: initialPeers, isFresh: options.isFresh, log: recovered },
-      this.#raft,
-      {
-        preVote: options.preVote,
-        electionTicks: options.electionTicks,
-        peerDialWindowTicks: Math.ceil(options.peerDialWindowMs / options.tickMs),
-      },
-      this.#olderCopyGuard,
-    );
+    this.#firstElection = this.#makeFirstElection();
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
     this.#ticker = clock.every(options.tickMs, this.#tick);
@@ -277,6 +268,17 @@ export class Consensus implements Log {
 
   get #mayCampaign(): boolean {
     return !this.#removalReports.blocksCampaign && !this.#electionHold.isActive && this.#olderCopyGuard.mayCampaign;
+  }
+
+  #makeFirstElection(): FirstElection {
+    const { selfId, initialPeers, isFresh, recovered, preVote, electionTicks, peerDialWindowMs, tickMs } =
+      this.#options;
+    return new FirstElection(
+      { selfId, peers: initialPeers, isFresh, log: recovered },
+      this.#raft,
+      { preVote, electionTicks, peerDialWindowTicks: Math.ceil(peerDialWindowMs / tickMs) },
+      this.#olderCopyGuard,
+    );
   }
 
   #makePauseDetector(): PauseDetector {

@@ -27,7 +27,7 @@ export interface BacklogSpace {
 }
 
 export interface LogBacklogOptions extends BacklogSpace {
-  readonly logId: MemoryStorage;
+  readonly log: MemoryStorage;
   readonly logger: Logger;
   /** Called when entries that `entries` could not return have been read. */
   readonly onLoaded: () => void;
@@ -68,7 +68,7 @@ export class LogBacklog {
   /** Undefined if the backlog is empty, or if a gap separates it from the log in memory. */
   get firstIndex(): Index | undefined {
     const newest = this.#segments.at(-1);
-    if (!newest || newest.last + 1 < this.#options.logId.firstIndex()) return undefined;
+    if (!newest || newest.last + 1 < this.#options.log.firstIndex()) return undefined;
     return must(this.#segments[0]).after + 1;
   }
 
@@ -94,11 +94,11 @@ export class LogBacklog {
 
   /** Copies the log in memory up to `last`, which the caller then compacts. Calls must not overlap. */
   async extendTo(last: Index): Promise<void> {
-    const { disk, folder, logId, hasFreeSpace } = this.#options;
+    const { disk, folder, log, hasFreeSpace } = this.#options;
     if (this.firstIndex === undefined) this.dropUpTo(Infinity);
-    const after = logId.firstIndex() - 1;
+    const after = log.firstIndex() - 1;
     const path = join(folder, `${last.toString(16).padStart(16, "0")}.backlog`);
-    const terms = [{ index: after, term: must(logId.term(after)) }];
+    const terms = [{ index: after, term: must(log.term(after)) }];
     const segment: Segment = { path, after, last, terms, chunks: [], bytes: 0 };
     if (!(await hasFreeSpace(MIN_FREE_BYTES))) throw new Error("the disk is almost full");
     try {
@@ -124,16 +124,16 @@ export class LogBacklog {
 
   /** Each write takes one chunk, or twice the entries that arrived during the previous one, so that it outpaces the clients. */
   async #write(file: DiskFile, segment: Segment): Promise<void> {
-    const { logId } = this.#options;
+    const { log } = this.#options;
     const { after, last, terms, chunks } = segment;
-    let previousLastIndex = logId.lastIndex();
+    let previousLastIndex = log.lastIndex();
     for (let first = after + 1; first <= last;) {
-      const batchEnd = Math.min(last, first + 2 * Math.max(0, logId.lastIndex() - previousLastIndex));
-      previousLastIndex = logId.lastIndex();
+      const batchEnd = Math.min(last, first + 2 * Math.max(0, log.lastIndex() - previousLastIndex));
+      previousLastIndex = log.lastIndex();
       const position = segment.bytes;
       const buffers: Uint8Array[] = [];
       while (first <= batchEnd) {
-        const entries = logId.entries(first, last + 1, CHUNK_BYTES);
+        const entries = log.entries(first, last + 1, CHUNK_BYTES);
         if (!entries) throw new Error("a snapshot has replaced the log");
         for (const { index, term } of entries) if (term !== terms.at(-1)?.term) terms.push({ index, term });
         const encoded = encodeMessage(makeMessage({ type: MessageType.App, to: NO_NODE, entries }));

@@ -15,7 +15,7 @@ const MAX_HELD_BYTES = 128 * 1024 * 1024;
 
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
-  readonly logId: MemoryStorage;
+  readonly log: MemoryStorage;
   readonly retention: Pick<LogRetention, "needs" | "retainUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,36 +39,36 @@ export class LogCompactor {
 
   /** Compacts the log up to a position. Call it only after the store has synced that position. */
   async compact({ index, confState }: StoredPosition): Promise<void> {
-    const { wal, logId, retention, clock, logger, onMarkerWritten } = this.#options;
-    if (!logId.createSnapshot(index, confState, undefined)) return;
-    const { metadata } = logId.snapshot();
+    const { wal, log, retention, clock, logger, onMarkerWritten } = this.#options;
+    if (!log.createSnapshot(index, confState, undefined)) return;
+    const { metadata } = log.snapshot();
     const startMs = clock.monotonicMs();
     await wal.append({ entries: [], snapshot: metadata, sync: true });
     onMarkerWritten?.(clock.monotonicMs() - startMs);
     await wal.releaseBelow(index);
     logger.info("saved snapshot", { "snapshot-index": index });
     const compactIndex = this.#lastCompactableIndex(index);
-    if (compactIndex <= logId.firstIndex() - 1) return;
+    if (compactIndex <= log.firstIndex() - 1) return;
     const canHold = (): boolean => this.#canHold(compactIndex);
     if (retention.needs(compactIndex) && !(await retention.retainUpTo(compactIndex, canHold))) return;
-    logId.compact(compactIndex);
+    log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
   }
 
   #canHold(last: Index): boolean {
-    const { logId, catchUpBytes } = this.#options;
+    const { log, catchUpBytes } = this.#options;
     let bytes = 0;
-    for (let entryIndex = logId.firstIndex(); entryIndex <= last; entryIndex++) bytes += logId.dataBytes(entryIndex);
+    for (let entryIndex = log.firstIndex(); entryIndex <= last; entryIndex++) bytes += log.dataBytes(entryIndex);
     return bytes <= Math.min(MAX_HELD_BYTES, HELD_BYTES_FACTOR * catchUpBytes);
   }
 
   /** Returns the newest entry up to `index` that is not kept for slow followers. */
   #lastCompactableIndex(index: Index): Index {
-    const { logId, catchUpEntries, catchUpBytes } = this.#options;
-    const from = Math.max(index - catchUpEntries + 1, logId.firstIndex());
+    const { log, catchUpEntries, catchUpBytes } = this.#options;
+    const from = Math.max(index - catchUpEntries + 1, log.firstIndex());
     let bytes = 0;
     for (let entryIndex = index; entryIndex >= from; entryIndex--) {
-      bytes += logId.dataBytes(entryIndex);
+      bytes += log.dataBytes(entryIndex);
       if (bytes > catchUpBytes) return entryIndex;
     }
     return from - 1;

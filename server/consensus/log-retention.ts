@@ -11,7 +11,7 @@ const RELEASE_DELAY_MS = 30_000;
 const BACKLOG_BYTES = 1024 * 1024 * 1024;
 
 export interface LogRetentionOptions {
-  readonly logId: Pick<MemoryStorage, "firstIndex">;
+  readonly log: Pick<MemoryStorage, "firstIndex">;
   readonly backlog: Pick<LogBacklog, "bytes" | "extendTo" | "dropUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -45,16 +45,16 @@ export class LogRetention {
 
   /** Whether a follower that needs the entry `next` reads the backlog, or has just received a snapshot. */
   isCatchingUp(id: NodeId, next: Index): boolean {
-    return next < this.#options.logId.firstIndex() || this.#holds.has(id);
+    return next < this.#options.log.firstIndex() || this.#holds.has(id);
   }
 
   /** Retains the log for a follower whose snapshot is about to be taken. It replaces that follower's earlier hold. */
   hold(id: NodeId): HeldTransfer {
-    const { logId, clock } = this.#options;
+    const { log, clock } = this.#options;
     const hold: Hold = {
       isSending: true,
       sizeBytes: 0,
-      after: logId.firstIndex() - 1,
+      after: log.firstIndex() - 1,
       neededAtMs: clock.monotonicMs(),
     };
     this.#holds.set(id, hold);
@@ -64,12 +64,12 @@ export class LogRetention {
   /** Releases the entries that no follower still needs. */
   tick(): void {
     if (this.#holds.size === 0) return;
-    const { logId, clock, matchIndex } = this.#options;
+    const { log, clock, matchIndex } = this.#options;
     const nowMs = clock.monotonicMs();
     for (const [id, hold] of this.#holds) {
       const match = matchIndex(id);
       hold.after = Math.max(hold.after, match ?? 0);
-      if (hold.isSending || (match !== undefined && match + 1 < logId.firstIndex())) hold.neededAtMs = nowMs;
+      if (hold.isSending || (match !== undefined && match + 1 < log.firstIndex())) hold.neededAtMs = nowMs;
       else if (nowMs - hold.neededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
     }
     this.#options.backlog.dropUpTo(this.#neededAfter);

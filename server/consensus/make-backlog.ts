@@ -7,7 +7,7 @@ import { LogBacklog, type BacklogSpace } from "./log-backlog.ts";
 import { LogRetention } from "./log-retention.ts";
 
 export interface MakeBacklogOptions extends BacklogSpace {
-  readonly logId: MemoryStorage;
+  readonly log: MemoryStorage;
   readonly clock: Clock;
   readonly logger: Logger;
   /** A function, because Raft is created from the backlog. */
@@ -22,12 +22,12 @@ export function makeBacklog(options: MakeBacklogOptions): {
   readonly backlog: LogBacklog;
   readonly retention: LogRetention;
 } {
-  const { logId, raft, isConnected, onStepped } = options;
+  const { log, raft, isConnected, onStepped } = options;
   const backlog = new LogBacklog({
     ...options,
     // The response to a heartbeat makes Raft fetch that follower's next entries again.
     onLoaded: () => {
-      for (const [id, { next }] of raft().status().progress) if (next < logId.firstIndex()) raft().sendHeartbeat(id);
+      for (const [id, { next }] of raft().status().progress) if (next < log.firstIndex()) raft().sendHeartbeat(id);
       onStepped();
     },
   });

@@ -82,7 +82,7 @@ export class RangeResponseBuffer {
    */
   #recordBytes(): Uint8Array {
     const { buffer, position } = this.#requireWriter();
-    assert(position === this.#margin + this.length, "the records have the sizes stored in the index");
+    assert(position === this.#margin + this.length, "records are as long as the index says");
     return buffer.subarray(this.#margin, position);
   }
 

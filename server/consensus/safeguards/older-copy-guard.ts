@@ -18,7 +18,7 @@ const FINGERPRINT_BYTES = 256;
 export interface OlderCopyGuardOptions {
   readonly raft: Pick<RawNode, "status" | "basicStatus" | "resetMemberProgress">;
   /** The part of the log that the WAL has synced. */
-  readonly logId: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
+  readonly log: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
   readonly logger: Logger;
   readonly members: Pick<KnownMembers, "isKnown" | "isRemoved">;
   readonly onFailure: (error: unknown) => void;
@@ -67,17 +67,17 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   end(): LogEnd {
-    const { raft, logId } = this.#options;
+    const { raft, log } = this.#options;
     return {
-      ...this.#endAt(logId.lastIndex()),
+      ...this.#endAt(log.lastIndex()),
       appliedIndex: this.#applied,
-      appliedTerm: logId.term(this.#applied) ?? 0,
+      appliedTerm: log.term(this.#applied) ?? 0,
       voters: [...jointVoters(raft.status().configuration)],
     };
   }
 
   contradicts({ index, term, fingerprint, appliedIndex, appliedTerm }: LogEnd): boolean {
-    const committedTerm = appliedIndex <= this.#applied ? this.#options.logId.term(appliedIndex) : undefined;
+    const committedTerm = appliedIndex <= this.#applied ? this.#options.log.term(appliedIndex) : undefined;
     if (committedTerm !== undefined && appliedTerm !== 0 && committedTerm !== appliedTerm) return true;
     const localEnd = this.#endAt(index);
     return (
@@ -102,21 +102,21 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   onRecordedIndex(peer: NodeId, applied: Index): void {
-    const { raft, logId, logger, members, onFailure } = this.#options;
+    const { raft, log, logger, members, onFailure } = this.#options;
     if (applied === 0 || members.isRemoved(peer)) return;
     // A sole leader knows every member that has ever followed it, unless it elected itself on an older copy before that
     // peer connected.
     const isLeader = raft.basicStatus().role === "leader";
     if (!members.isKnown(peer) && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
       return onFailure(new ExplainedError(soleVoterMessage(peer)));
-    if (applied <= logId.lastIndex() || this.#reporters.size >= MAX_REPORTERS) return;
+    if (applied <= log.lastIndex() || this.#reporters.size >= MAX_REPORTERS) return;
     if (!this.#isActive) {
       if (this.#hasCaughtUp()) return;
       logger.warn(
         "this member lacks writes that it acknowledged: its data directory is an older copy or was emptied. " +
           "Until it has caught up, it votes only if all voters are running. If some are permanently lost, start " +
           "the member that has the newest data with --force-new-cluster",
-        { "remote-peer-id": hexId(peer), "remembered-index": applied, "last-index": logId.lastIndex() },
+        { "remote-peer-id": hexId(peer), "remembered-index": applied, "last-index": log.lastIndex() },
       );
     }
     this.#reporters.add(peer);
@@ -149,8 +149,8 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   get #applied(): Index {
-    const { raft, logId } = this.#options;
-    return Math.min(raft.basicStatus().applied, logId.lastIndex());
+    const { raft, log } = this.#options;
+    return Math.min(raft.basicStatus().applied, log.lastIndex());
   }
 
   get #isActive(): boolean {
@@ -162,14 +162,14 @@ export class OlderCopyGuard implements LogComparison {
    * for each other in their first entries.
    */
   #endAt(index: Index): Pick<LogEnd, "index" | "term" | "fingerprint"> {
-    const { logId } = this.#options;
-    const isInLog = index >= logId.firstIndex() && index <= logId.lastIndex();
-    const entry = isInLog ? logId.entries(index, index + 1, Infinity)?.[0] : undefined;
+    const { log } = this.#options;
+    const isInLog = index >= log.firstIndex() && index <= log.lastIndex();
+    const entry = isInLog ? log.entries(index, index + 1, Infinity)?.[0] : undefined;
     const data = entry?.type === EntryType.Normal ? entry.data : undefined;
     const fingerprint = data
       ? crc32c(data.subarray(-FINGERPRINT_BYTES), crc32c(data.subarray(0, FINGERPRINT_BYTES)))
       : 0;
-    return { index, term: logId.term(index) ?? 0, fingerprint };
+    return { index, term: log.term(index) ?? 0, fingerprint };
   }
 
   /**
@@ -177,9 +177,9 @@ export class OlderCopyGuard implements LogComparison {
    * leaders committed precedes such an entry.
    */
   #hasCaughtUp(): boolean {
-    const { raft, logId } = this.#options;
+    const { raft, log } = this.#options;
     const { leader, term, applied } = raft.basicStatus();
-    return leader !== NO_NODE && applied >= this.#leaderCommit && logId.term(applied) === term;
+    return leader !== NO_NODE && applied >= this.#leaderCommit && log.term(applied) === term;
   }
 
   #isNewest(end: EntryId): boolean {

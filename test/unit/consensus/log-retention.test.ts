@@ -18,10 +18,10 @@ function entry(index: number): Entry {
 
 /** A leader that began to send a snapshot at index 10, and has compacted its log at 20 and 30. */
 async function sendingLeader(catchUpBytes = 0) {
-  const [logId, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
+  const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
   await disk.makeFolder("/snap");
   const given: { match: number | undefined; hasRoom: boolean } = { match: 0, hasRoom: true };
-  const shared = { logId, clock, logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() } };
+  const shared = { log, clock, logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() } };
   const backlog = new LogBacklog({
     ...shared,
     disk,
@@ -33,8 +33,8 @@ async function sendingLeader(catchUpBytes = 0) {
   const wal = { append: async () => {}, releaseBelow: async () => {} };
   const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes });
   const writeTen = (): Promise<void> => {
-    logId.append(Array.from({ length: 10 }, (_, i) => entry(logId.lastIndex() + 1 + i)));
-    return compactor.compact({ index: logId.lastIndex(), confState });
+    log.append(Array.from({ length: 10 }, (_, i) => entry(log.lastIndex() + 1 + i)));
+    return compactor.compact({ index: log.lastIndex(), confState });
   };
   const filesAfter = async (ms: number): Promise<readonly string[]> => {
     clock.advance(ms);
@@ -54,13 +54,13 @@ async function sendingLeader(catchUpBytes = 0) {
     transfer,
     writeTen,
     filesAfter,
-    storage: raftStorage(logId, backlog, confState),
+    storage: raftStorage(log, backlog, confState),
   };
 }
 
 test("entries that are written during a transfer leave memory, and Raft can still read them", async () => {
-  const { logId, storage } = await sendingLeader();
-  expect([logId.firstIndex(), storage.firstIndex(), storage.term(9), storage.term(10)]).toEqual([31, 11, undefined, 2]);
+  const { log, storage } = await sendingLeader();
+  expect([log.firstIndex(), storage.firstIndex(), storage.term(9), storage.term(10)]).toEqual([31, 11, undefined, 2]);
   expect(storage.entries(11, 31, 0)).toEqual([]);
   for (let index = 11; index <= 30; index++) {
     storage.entries(index, 31, 0);
@@ -115,8 +115,8 @@ test("corrupt entries in the backlog count as compacted", async () => {
 });
 
 test("a snapshot from a newer leader hides the backlog", async () => {
-  const { logId, storage } = await sendingLeader();
-  logId.applySnapshot({ data: undefined, metadata: { index: 50, term: 9, confState } });
+  const { log, storage } = await sendingLeader();
+  log.applySnapshot({ data: undefined, metadata: { index: 50, term: 9, confState } });
   expect([storage.firstIndex(), storage.term(20), storage.entries(20, 21, 0)]).toEqual([51, undefined, undefined]);
 });
 
@@ -124,11 +124,11 @@ test.each([
   ["move to the disk once it has room", true, 11],
   ["are dropped at the memory bound", false, 51],
 ])("entries that a full disk leaves in memory %s", async (_, hasRoom, first) => {
-  const { given, logId, storage, writeTen } = await sendingLeader(1_000_000);
+  const { given, log, storage, writeTen } = await sendingLeader(1_000_000);
   given.hasRoom = false;
   await writeTen();
-  expect([logId.firstIndex(), storage.firstIndex()]).toEqual([31, 11]);
+  expect([log.firstIndex(), storage.firstIndex()]).toEqual([31, 11]);
   given.hasRoom = hasRoom;
   await writeTen();
-  expect([logId.firstIndex(), storage.firstIndex()]).toEqual([51, first]);
+  expect([log.firstIndex(), storage.firstIndex()]).toEqual([51, first]);
 });

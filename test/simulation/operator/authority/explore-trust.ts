@@ -43,7 +43,7 @@ function futureFlaw(rules: Rules, from: TrustWorld): string | undefined {
     const { office, nowMs } = world;
     if (!rules.caRotation(office, leavesOf(world), nowMs)) return undefined;
     const renewals = leavesOf(world).map((leaf) => rules.renewalMs(office, leaf, nowMs));
-    const next = later(world, Math.ceil(Math.min(rules.successionMs(office.current), ...renewals) - nowMs));
+    const next = later(world, Math.ceil(Math.min(rules.caRenewalMs(office.current), ...renewals) - nowMs));
     if (leavesOf(next).some(({ endMs }) => endMs <= next.nowMs))
       return "a certificate expires under a running operator";
     world = atRest(rules, next);

@@ -103,13 +103,16 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
 function countQueueReads(): { count: number } {
   const reads = { count: 0 };
   const push = Reflect.get(Fifo.prototype, "push") as (item: unknown) => void;
-  const spy = vi.spyOn(Fifo.prototype, "push").mockImplementation(function (this: unknown, item: { voice: unknown }) {
-    const { voice } = item;
+  const spy = vi.spyOn(Fifo.prototype, "push").mockImplementation(function (
+    this: unknown,
+    item: { queueState: unknown },
+  ) {
+    const { queueState } = item;
     const get = (): unknown => {
       reads.count++;
-      return voice;
+      return queueState;
     };
-    push.call(this, Object.defineProperty(item, "voice", { get }));
+    push.call(this, Object.defineProperty(item, "queueState", { get }));
   });
   onTestFinished(() => spy.mockRestore());
   return reads;

@@ -34,7 +34,7 @@ function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVot
       members,
       onFailure: (error) => void failures.push(error),
       raft: group.node(id),
-      logId: group.storages.get(id)!,
+      log: group.storages.get(id)!,
       logger: silentLogger,
     });
     guard.onRecordedIndex(WITNESS, 100);
@@ -106,10 +106,10 @@ test("another request contradicts a log only under the same index and term", () 
   const end = guard.end();
   const changes = [
     {},
-    { fingerfingerprint: 1 },
+    { fingerprint: 1 },
     { fingerprint: 0 },
-    { fingerfingerprint: 1, term: 9 },
-    { fingerfingerprint: 1, index: 9 },
+    { fingerprint: 1, term: 9 },
+    { fingerprint: 1, index: 9 },
   ];
   expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
 });

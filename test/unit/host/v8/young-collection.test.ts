@@ -8,7 +8,7 @@ import { collectYoungAfter } from "../../../../server/host/v8/young-collection.t
 // This process's own V8 may begin to mark at any time. The last test has the real thing, in a process of its own.
 vi.mock("../../../../server/host/v8/major-marking.ts", () => ({
   MajorMarking: class {
-    ask(answer: (isUnderWay: boolean) => void): void {
+    check(answer: (isUnderWay: boolean) => void): void {
       setImmediate(answer, false);
     }
   },

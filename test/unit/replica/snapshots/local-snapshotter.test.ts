@@ -19,7 +19,7 @@ function onFailure(error: unknown): never {
 describe("the local snapshotter", () => {
   let clock: ManualClock;
   let source: TestMachine;
-  let logId: MemoryStorage;
+  let log: MemoryStorage;
   let applied: AppliedIndex;
   let journal: string[];
   let shortener: LogCompactor;
@@ -28,7 +28,7 @@ describe("the local snapshotter", () => {
   beforeEach(() => {
     clock = new ManualClock();
     source = new TestMachine();
-    logId = new MemoryStorage();
+    log = new MemoryStorage();
     applied = new AppliedIndex(0);
     journal = [];
     const store = new MemoryStore();
@@ -46,7 +46,7 @@ describe("the local snapshotter", () => {
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
     const retention = { needs: () => false, retainUpTo: () => Promise.resolve(true) };
-    shortener = new LogCompactor({ wal, logId, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
+    shortener = new LogCompactor({ wal, log, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,
       onFailure,
@@ -61,8 +61,8 @@ describe("the local snapshotter", () => {
   /** Applies entries, as the apply queue does. */
   async function apply(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
-      const index = logId.lastIndex() + 1;
-      logId.append([{ type: EntryType.Normal, term: 2, index, data: undefined }]);
+      const index = log.lastIndex() + 1;
+      log.append([{ type: EntryType.Normal, term: 2, index, data: undefined }]);
       source.put("a", String(index));
       applied.advanceTo(index);
     }
@@ -85,8 +85,8 @@ describe("the local snapshotter", () => {
 
   test("keeps entries for slow followers", async () => {
     await apply(10);
-    expect(logId.firstIndex()).toBe(7);
-    expect(logId.snapshot().metadata.index).toBe(10);
+    expect(log.firstIndex()).toBe(7);
+    expect(log.snapshot().metadata.index).toBe(10);
   });
 
   test("does not wait for many entries when it is forced, once", async () => {
