@@ -195,8 +195,8 @@ export class Peer {
 
   /** Sends the messages that were queued in this event-loop iteration, in one write per stream. */
   flush(): void {
-    const bytes = this.#writers.msgapp.flush() + this.#writers.message.flush();
-    if (bytes > 0) this.#options.metrics.sentBytes(this.id, bytes);
+    this.#writers.msgapp.flush();
+    this.#writers.message.flush();
     if (!this.#hasDroppedMessages) return;
     this.#hasDroppedMessages = false;
     this.#reportSendFailure();
@@ -260,10 +260,13 @@ export class Peer {
   }
 
   #makeWriter(kind: StreamKind): StreamWriter {
-    const { clock, logger } = this.#options;
+    const { clock, logger, metrics } = this.#options;
     return new StreamWriter({
       kind,
       clock,
+      onSent: (bytes) => {
+        metrics.sentBytes(this.id, bytes);
+      },
       onLost: (hadQueue) => {
         if (this.#closing.signal.aborted) return;
         logger.warn("lost TCP streaming connection with remote peer", {

@@ -42,6 +42,7 @@ interface Connection {
 export class StreamWriter {
   readonly #kind: StreamKind;
   readonly #clock: Clock;
+  readonly #onSent: (bytes: number) => void;
   readonly #onLost: (hadQueue: boolean) => void;
   #connection: Connection | undefined;
   #queue: (readonly Uint8Array[])[] = [];
@@ -54,11 +55,14 @@ export class StreamWriter {
   constructor(options: {
     readonly kind: StreamKind;
     readonly clock: Clock;
+    /** Called with the size of the messages that a flush has written to the socket. */
+    readonly onSent: (bytes: number) => void;
     /** Called when either side has closed the stream. Queued messages are lost. */
     readonly onLost: (hadQueue: boolean) => void;
   }) {
     this.#kind = options.kind;
     this.#clock = options.clock;
+    this.#onSent = options.onSent;
     this.#onLost = options.onLost;
   }
 
@@ -106,9 +110,9 @@ export class StreamWriter {
     return true;
   }
 
-  /** Writes as much of the queue as the socket's window allows. Returns the number of bytes written. */
-  flush(): number {
-    if (!this.#connection) return 0;
+  /** Writes as much of the queue as the socket's window allows. */
+  flush(): void {
+    if (!this.#connection) return;
     const { response, onWritten } = this.#connection;
     let written = 0;
     while (this.#queue.length > 0 && response.writableLength < SOCKET_WINDOW_BYTES) {
@@ -118,7 +122,7 @@ export class StreamWriter {
     }
     this.#isBackedUp = this.#queue.length > 0;
     this.#trackBusy(response);
-    return written;
+    if (written > 0) this.#onSent(written);
   }
 
   /** Sends a link heartbeat to keep the stream alive. Call it every LINK_HEARTBEAT_MS. */
