@@ -31,7 +31,7 @@ const SOURCE = {
     latest: {
       type: "object",
       description:
-        "The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.source shows which backup was chosen.",
+        "The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.snapshot shows which backup was chosen.",
       required: ["storeRef"],
       properties: {
         storeRef: referenceTo("The EtcdBackupStore that holds the backups."),

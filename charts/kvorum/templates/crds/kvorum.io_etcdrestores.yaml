@@ -88,7 +88,7 @@ spec:
                           maxLength: 1024
                     latest:
                       type: object
-                      description: The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.source shows which backup was chosen.
+                      description: The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.snapshot shows which backup was chosen.
                       required:
                         - storeRef
                       properties:

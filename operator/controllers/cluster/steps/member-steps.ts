@@ -128,8 +128,9 @@ function leaderEndpoint(observed: Observed): string {
 }
 
 function endpointAt({ objects }: Observed, ordinal: number | undefined): string {
-  const address = ordinal === undefined ? undefined : findEndpoint(objects, ordinal);
-  if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal ?? -1)} has no IP address`);
+  if (ordinal === undefined) throw new StepError("the member does not belong to a pod of this cluster");
+  const address = findEndpoint(objects, ordinal);
+  if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal)} has no IP address`);
   return address;
 }
 
